@@ -9,15 +9,22 @@ const KEPT: usize = 1_000;
 /// The channel of a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Via {
+    /// The webhook of the person on call.
     Webhook,
+    /// The mail address of the person on call.
     Email,
+    /// The webhook of the team's chat.
+    Chat,
+    /// Any other mail, such as an escalation, an invitation or a report.
+    OtherEmail,
 }
 
 impl std::fmt::Display for Via {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.pad(match self {
             Self::Webhook => "webhook",
-            Self::Email => "email",
+            Self::Email | Self::OtherEmail => "email",
+            Self::Chat => "chat",
         })
     }
 }

@@ -17,6 +17,9 @@ use tokio::net::{TcpListener, TcpStream};
 const SESSION_BYTES: u64 = 1024 * 1024;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The address of the channel `on-call-mail` in `shop.yaml`.
+const ON_CALL: &str = "on-call@example.com";
+
 /// Stores messages.
 #[derive(Debug)]
 struct Mailbox {
@@ -50,7 +53,7 @@ async fn converse(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result<()> {
     let (reader, mut writer) = stream.into_split();
     let mut reader = BufReader::new(reader.take(SESSION_BYTES));
     writer.write_all(b"220 demo.localhost ESMTP\r\n").await?;
-    let mut line = String::new();
+    let (mut line, mut recipient) = (String::new(), String::new());
     loop {
         line.clear();
         if reader.read_line(&mut line).await? == 0 {
@@ -59,11 +62,15 @@ async fn converse(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result<()> {
         let verb = line.split_whitespace().next().unwrap_or_default().to_ascii_uppercase();
         let reply = match verb.as_str() {
             "EHLO" | "HELO" => "250 demo.localhost",
-            "MAIL" | "RCPT" | "RSET" | "NOOP" => "250 ok",
+            "RCPT" => {
+                line.split(['<', '>']).nth(1).unwrap_or_default().clone_into(&mut recipient);
+                "250 ok"
+            }
+            "MAIL" | "RSET" | "NOOP" => "250 ok",
             "DATA" => {
                 writer.write_all(b"354 go ahead\r\n").await?;
                 let Some(message) = read_message(&mut reader).await? else { return Ok(()) };
-                mailbox.keep(&message)?;
+                mailbox.keep(&recipient, &message)?;
                 "250 kept"
             }
             "QUIT" => {
@@ -95,12 +102,16 @@ async fn read_message(
 }
 
 impl Mailbox {
-    fn keep(&self, message: &[u8]) -> std::io::Result<()> {
+    fn keep(&self, recipient: &str, message: &[u8]) -> std::io::Result<()> {
         let number = self.arrived.fetch_add(1, Ordering::Relaxed) + 1;
         std::fs::write(self.folder.join(format!("{number}.eml")), message)?;
         let subject = subject(message);
         let kind = kind(&subject);
-        self.inbox.take(Notice { via: Via::Email, kind, headline: subject });
+        let (via, headline) = match recipient {
+            ON_CALL => (Via::Email, subject),
+            other => (Via::OtherEmail, format!("to {other}: {subject}")),
+        };
+        self.inbox.take(Notice { via, kind, headline });
         Ok(())
     }
 }
@@ -131,8 +142,9 @@ mod tests {
         let inbox = Inbox::default();
         let address = start(inbox.clone(), folder.path()).await.expect("started");
         let mut stream = TcpStream::connect(address).await.expect("connected");
-        let session = "EHLO me\r\nMAIL FROM:<a@localhost>\r\nRCPT TO:<b@localhost>\r\nDATA\r\n\
-            From: a@localhost\r\nSubject: shop is\r\n down\r\n\r\nhello\r\n..dot\r\n.\r\nQUIT\r\n";
+        let session = "EHLO me\r\nMAIL FROM:<a@localhost>\r\nRCPT TO:<on-call@example.com>\r\n\
+            DATA\r\nFrom: a@localhost\r\nSubject: shop is\r\n down\r\n\r\n\
+            hello\r\n..dot\r\n.\r\nQUIT\r\n";
         stream.write_all(session.as_bytes()).await.expect("sent");
         let mut replies = String::new();
         stream.read_to_string(&mut replies).await.expect("answered");

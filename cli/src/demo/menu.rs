@@ -1,9 +1,10 @@
-//! The demo at a terminal: a key and Enter breaks or repairs the target.
+//! The demo at a terminal: a key and Enter breaks, slows or repairs the target.
 
 use super::scene::Scene;
 use super::screen::{ask, heading, say};
 use super::services::REGIONS;
 use super::target::Switch;
+use super::timeline;
 use anyhow::Result;
 use tokio::sync::mpsc;
 
@@ -14,21 +15,32 @@ const TYPED_AHEAD: usize = 16;
 pub(super) async fn play(scene: &Scene) -> Result<()> {
     heading("Your turn");
     say("Break the target, and watch the console or press `s` here. If one region fails, an");
-    say("incident opens and nobody is notified. If most regions fail, both channels are notified.");
+    say("incident opens and nobody is notified. If most regions fail, two channels are notified,");
+    say(
+        "and the team lead a minute later. A slow region reaches the team's chat in half a minute.",
+    );
+    tokio::select! {
+        () = read_keys(scene) => Ok(()),
+        never = timeline::follow(scene) => match never {},
+    }
+}
+
+async fn read_keys(scene: &Scene) {
+    let [broken, _, slow] = REGIONS;
     let mut typed = typed_lines();
     loop {
         say("");
         say(&format!(
-            "  1 break it for {}   2 break it for all   3 repair   s status   q quit",
-            REGIONS[0]
+            "  1 break for {broken}   2 break for all   3 repair   4 slow for {slow}   s status   q quit"
         ));
         ask("> ");
-        let Some(line) = typed.recv().await else { return Ok(()) };
+        let Some(line) = typed.recv().await else { return };
         match line.trim() {
-            "1" => throw(scene, Switch::BrokenFor(REGIONS[0].to_owned())),
+            "1" => throw(scene, Switch::BrokenFor(broken.to_owned())),
             "2" => throw(scene, Switch::BrokenForAll),
             "3" => throw(scene, Switch::Good),
-            "q" => return Ok(()),
+            "4" => throw(scene, Switch::SlowFor(slow.to_owned())),
+            "q" => return,
             "" | "s" => {
                 if let Err(error) = scene.show().await {
                     say(&format!("   {error}"));

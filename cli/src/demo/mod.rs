@@ -4,22 +4,32 @@
 //! three agents in three regions. They check a target that you can break.
 //!
 //! - [`stage`] starts and stops everything.
-//! - [`past`] creates a monitor for each of the [`services`], with a generated week.
-//! - [`target`] is the monitored server. [`webhook`] and [`mail`] receive notifications, and
-//!   [`inbox`] keeps them.
-//! - [`menu`] lets a person break the target. [`story`] does it with `--script`, or without a
-//!   terminal, and fails if a step does not succeed. Both use [`scene`].
+//! - [`past`] creates a monitor for each of the [`services`], with 90 generated days.
+//! - [`resources`] applies `shop.yaml`. [`team`], [`notes`], [`subscriber`] and [`job`] add what a
+//!   file cannot describe, so that no page of the console is empty.
+//! - [`target`] is the monitored server, with its [`switch`] and the [`shop_api`]. [`webhook`] and
+//!   [`mail`] receive notifications, and [`inbox`] keeps them.
+//! - [`menu`] lets a person break the target, and prints the [`timeline`]. [`story`] breaks it with
+//!   `--script`, or without a terminal, and fails if a step does not succeed. Both use [`scene`].
 
 mod inbox;
+mod job;
 mod mail;
 mod menu;
+mod notes;
 mod past;
+mod resources;
 mod scene;
 mod screen;
 mod services;
+mod shop_api;
 mod stage;
 mod story;
+mod subscriber;
+mod switch;
 pub mod target;
+mod team;
+mod timeline;
 mod webhook;
 
 use crate::fleet::Binaries;

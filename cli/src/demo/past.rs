@@ -1,7 +1,8 @@
-//! Creates the demo's monitors, and lets the control plane generate a week of results for them.
+//! Creates a monitor for each service, and lets the control plane generate 90 days of results.
 
+use super::resources;
 use super::screen::say;
-use super::services::{CHECKOUT, REGIONS, SERVICES, Service};
+use super::services::{CHECKOUT, REGIONS, SERVICES, SLOW_MS, Service};
 use super::target::Target;
 use crate::client::Client;
 use crate::fleet::ControlPlane;
@@ -10,64 +11,110 @@ use hyperverge_control_core::generated::{
     Episode, LABEL, MonitorPlan, PastPlan, PhasesMs, SlowdownPlan,
 };
 use hyperverge_protocol::duration::Span;
-use serde::de::IgnoredAny;
-use serde_json::json;
+use serde::Serialize;
+use std::collections::BTreeMap;
 use std::path::Path;
 
-/// A shorter one gives more checks to generate, and so a slower start.
-const INTERVAL: &str = "2m";
-const FAILED_SERVICE: &str = "payments-api";
-const OUTAGE: Episode = Episode { ago: minutes(17 * 60), lasts: minutes(38) };
-const SLOW_REGION: &str = REGIONS[2];
-const SLOW_TEAM: &str = "shop";
-const SLOWDOWN: Episode = Episode { ago: minutes(9 * 60), lasts: minutes(150) };
-const SLOWDOWN_MS: f64 = 480.0;
+const HOUR: u64 = 60;
+const DAY: u64 = 24 * HOUR;
+const LENGTH: Span = minutes(90 * DAY);
+const RECENT: Span = minutes(HOUR);
+
+/// The interval of a monitor from some time on.
+struct Stage {
+    ago: Span,
+    interval: Span,
+}
+
+/// Each generated check delays the start. So older checks are only as dense as their charts need.
+/// Only `checkout` has the last stage.
+const STAGES: [Stage; 3] = [
+    Stage { ago: LENGTH, interval: minutes(20) },
+    Stage { ago: minutes(26 * HOUR), interval: minutes(2) },
+    Stage { ago: RECENT, interval: Span::from_secs(2) },
+];
+
+/// They are less than 28 days apart, so that last month's report always has one.
+const OUTAGES: [(&str, Episode); 6] = [
+    ("payments-api", episode(17 * HOUR, 38)),
+    (CHECKOUT, episode(12 * DAY + 5 * HOUR, 65)),
+    ("login", episode(33 * DAY + 9 * HOUR, 85)),
+    ("search", episode(41 * DAY + 2 * HOUR, 65)),
+    ("image-cache", episode(58 * DAY + 14 * HOUR, 130)),
+    ("invoices", episode(76 * DAY + 7 * HOUR, 70)),
+];
+/// A team, and the region for which its services were slow.
+const SLOWDOWNS: [(&str, &str, Episode); 2] = [
+    ("shop", REGIONS[2], episode(9 * HOUR, 150)),
+    ("payments", REGIONS[1], episode(24 * DAY, 7 * HOUR)),
+];
 /// What connecting and reading an answer take on loopback, ms.
 const LOOPBACK_MS: f64 = 0.2;
+/// Nobody would wait for the usual ten minutes in a demo.
+const FLAP_SETTLE: Span = Span::from_secs(30);
 
 const fn minutes(count: u64) -> Span {
     Span::from_secs(60 * count)
 }
 
-/// Creates a monitor for each service, and returns the id of the one that people break.
-pub(super) async fn make_monitors(client: &Client, target: &Target) -> Result<String> {
-    let mut checkout = String::new();
-    for Service { name, team, .. } in SERVICES {
-        let monitor = json!({
-            "name": name,
-            "target": format!("{}services/{name}", target.url()),
-            "interval": INTERVAL,
-            "regions": REGIONS,
-            "labels": { "team": team, (LABEL.0): LABEL.1 },
-            "notify": ["on-call-webhook", "on-call-mail"],
-        });
-        let id = client.create_monitor(&monitor).await.context("creating a monitor")?;
-        if name == CHECKOUT {
-            checkout = id;
-        }
-    }
-    // As an edit, the short interval applies only to the last hour of the week.
-    let (path, edit) = (format!("monitors/{checkout}"), json!({ "interval": "2s" }));
-    client.patch::<IgnoredAny>(&path, &edit).await.context("editing a monitor")?;
-    say(&format!(
-        "{} monitors check {} from each region, `{CHECKOUT}` every 2 s",
-        SERVICES.len(),
-        target.url()
-    ));
-    Ok(checkout)
+const fn episode(minutes_ago: u64, lasts_minutes: u64) -> Episode {
+    Episode { ago: minutes(minutes_ago), lasts: minutes(lasts_minutes) }
 }
 
-/// Generates the week. No agent may have checked yet. The plan is stored in `dir`.
-pub(super) async fn generate(control_plane: &ControlPlane, dir: &Path) -> Result<()> {
-    let monitors = SERVICES.map(monitor_plan).into();
-    let plan = PastPlan { length: minutes(7 * 24 * 60), recent: minutes(60), monitors };
-    let file = dir.join("past.json");
-    std::fs::write(&file, serde_json::to_vec_pretty(&plan)?).context("writing the week's plan")?;
-    control_plane.run(&["generate-past", &file.display().to_string()], &[]).await?;
-    say("Their last week is generated, not measured. It has two events that did not happen:");
-    say(&format!("  {} ago, `{FAILED_SERVICE}` was down in all regions", OUTAGE.ago));
-    say(&format!("  {} ago, the team `{SLOW_TEAM}` was slow in {SLOW_REGION}", SLOWDOWN.ago));
+#[derive(Serialize)]
+#[serde(tag = "kind")]
+struct Monitor {
+    name: &'static str,
+    target: String,
+    interval: Span,
+    labels: BTreeMap<&'static str, &'static str>,
+    policy: Policy,
+}
+
+#[derive(Serialize)]
+struct Policy {
+    flap: Flap,
+}
+
+#[derive(Serialize)]
+struct Flap {
+    settle: Span,
+}
+
+fn stages(service: Service) -> &'static [Stage] {
+    if service.name == CHECKOUT { &STAGES } else { &STAGES[..2] }
+}
+
+/// Creates the monitors, and edits them for each later stage.
+pub(super) async fn make_monitors(client: &Client, target: &Target) -> Result<()> {
+    for stage in 0..STAGES.len() {
+        let monitor = |service: Service| {
+            Some(Monitor {
+                name: service.name,
+                target: format!("{}services/{}", target.url(), service.name),
+                interval: stages(service).get(stage)?.interval,
+                labels: [("team", service.team), LABEL].into(),
+                policy: Policy { flap: Flap { settle: FLAP_SETTLE } },
+            })
+        };
+        let monitors = SERVICES.into_iter().filter_map(monitor).collect();
+        resources::apply(client, monitors).await.context("creating the monitors")?;
+    }
     Ok(())
+}
+
+/// Generates the past. No agent may have checked yet. The plan is stored in `dir`.
+pub(super) async fn generate(control_plane: &ControlPlane, dir: &Path) -> Result<()> {
+    say(&format!(
+        "{} monitors get 90 days that are generated, not measured. Their {} outages did not happen",
+        SERVICES.len(),
+        OUTAGES.len()
+    ));
+    let monitors = SERVICES.map(monitor_plan).into();
+    let plan = PastPlan { length: LENGTH, recent: RECENT, monitors };
+    let file = dir.join("past.json");
+    std::fs::write(&file, serde_json::to_vec_pretty(&plan)?).context("writing the past's plan")?;
+    control_plane.run(&["generate-past", &file.display().to_string()], &[]).await.map(drop)
 }
 
 fn monitor_plan(service: Service) -> MonitorPlan {
@@ -75,14 +122,16 @@ fn monitor_plan(service: Service) -> MonitorPlan {
         let processing = service.usual_ms(Some(region)) + added_ms;
         [None, Some(LOOPBACK_MS), None, Some(processing), Some(LOOPBACK_MS)]
     };
+    let slowdown = SLOWDOWNS.into_iter().find(|(team, ..)| *team == service.team);
     MonitorPlan {
         name: service.name.to_owned(),
+        edits: stages(service).iter().skip(1).map(|stage| stage.ago).collect(),
         regions: REGIONS.map(|region| (region.to_owned(), phases(region, 0.0))).into(),
-        outage: (service.name == FAILED_SERVICE).then_some(OUTAGE),
-        slowdown: (service.team == SLOW_TEAM).then(|| SlowdownPlan {
-            region: SLOW_REGION.to_owned(),
-            time: SLOWDOWN,
-            phases: phases(SLOW_REGION, SLOWDOWN_MS),
+        outage: OUTAGES.into_iter().find(|(name, _)| *name == service.name).map(|(_, time)| time),
+        slowdown: slowdown.map(|(_, region, time)| SlowdownPlan {
+            region: region.to_owned(),
+            time,
+            phases: phases(region, SLOW_MS),
         }),
     }
 }

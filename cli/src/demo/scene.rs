@@ -3,7 +3,11 @@
 use super::inbox::Inbox;
 use super::screen::say;
 use super::target::Target;
-use crate::client::{Client, ClientError, Incident, MonitorRegions};
+use crate::client::{Client, ClientError, Incident, MonitorRegions, Page};
+use hyperverge_api_types::Timestamp;
+
+/// How many of the newest incidents the demo reads.
+const INCIDENTS: usize = 10;
 
 /// A demo that runs.
 #[derive(Debug)]
@@ -13,6 +17,8 @@ pub(super) struct Scene {
     pub(super) inbox: Inbox,
     /// The id of the monitor that people break.
     pub(super) monitor: String,
+    /// Earlier incidents are generated.
+    pub(super) started_at: Timestamp,
 }
 
 impl Scene {
@@ -21,10 +27,12 @@ impl Scene {
         self.client.monitor_regions(&self.monitor).await
     }
 
-    /// The monitor's incidents, the newest first.
+    /// The monitor's real incidents, the newest first.
     pub(super) async fn incidents(&self) -> Result<Vec<Incident>, ClientError> {
-        let incidents = self.client.incidents().await?;
-        Ok(incidents.into_iter().filter(|incident| incident.subject.id == self.monitor).collect())
+        let path = format!("incidents?monitor={}&limit={INCIDENTS}", self.monitor);
+        let mut incidents = self.client.get::<Page<Incident>>(&path).await?.items;
+        incidents.retain(|incident| incident.opened_at.0 >= self.started_at.0);
+        Ok(incidents)
     }
 
     /// Prints the present state of the monitor and of its newest incident.

@@ -1,12 +1,14 @@
 //! The services of the demo's shop, and how long they take to answer.
 //!
-//! The target and the generated week use the same durations. Otherwise the control plane would
+//! The target and the generated past use the same durations. Otherwise the control plane would
 //! report the first real checks as a slowdown.
 
 /// The regions, each with one agent.
 pub(super) const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 /// What each region's distance adds to an answer, ms.
 const DISTANCES_MS: [f64; 3] = [12.0, 55.0, 110.0];
+/// What a slow region adds, ms. A slowdown needs twice the usual duration.
+pub(super) const SLOW_MS: f64 = 480.0;
 
 /// A service of the shop. It has a monitor of its name.
 #[derive(Debug, Clone, Copy)]

@@ -1,23 +1,22 @@
 //! Starts the demo in the order of a real installation: control plane, owner, agents,
-//! channels, and monitors. The agents start last, after the past is generated.
+//! monitors, and the rest. The agents start after the past is generated.
 
 use super::inbox::Inbox;
 use super::scene::Scene;
 use super::screen::{heading, say};
-use super::services::REGIONS;
+use super::services::{CHECKOUT, REGIONS};
 use super::target::Target;
-use super::{mail, past, webhook};
-use crate::client::{Client, Login};
+use super::{job, mail, notes, past, resources, subscriber, team, webhook};
+use crate::client::{Client, Login, Monitor};
 use crate::clock;
 use crate::fleet::{Agent, Binaries, ControlPlane, Place};
 use anyhow::{Context, Result};
-use hyperverge_api_types::NewChannel;
-use hyperverge_control_core::notification::{ChannelKind, Templates};
-use serde_json::json;
+use hyperverge_control_core::calendar::{Calendar, CalendarUnit};
+use hyperverge_protocol::date;
+use serde::de::IgnoredAny;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const EMAIL: &str = "owner@demo.example";
 /// How often the demo checks whether all programs still run.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
@@ -75,7 +74,7 @@ impl Stage {
         heading("Setting up");
         let inbox = Inbox::default();
         let target = Target::start().await?;
-        let webhook_url = webhook::start(inbox.clone()).await?;
+        let webhooks = webhook::start(inbox.clone()).await?;
         let mail_folder = self.place.dir.join("mail");
         let smtp = mail::start(inbox.clone(), &mail_folder).await?;
 
@@ -87,26 +86,38 @@ impl Stage {
             self.place.dir.display()
         ));
 
-        let login = Login { email: EMAIL.to_owned(), password: clock::password(), code: None };
-        let client = Client::new(&url, login.clone())?;
+        let password = clock::password();
+        let login = Login { email: team::OWNER.to_owned(), password: password.clone(), code: None };
+        let client = Client::new(&url, login)?;
         client.register().await.context("registering the owner")?;
         for region in REGIONS {
             cast.agents.push(self.enrol_agent(&client, region).await?);
         }
-        make_channels(&client, &webhook_url).await?;
-        let monitor = past::make_monitors(&client, &target).await?;
+        past::make_monitors(&client, &target).await?;
+        let started_at = clock::now();
         past::generate(control_plane, &self.place.dir).await?;
         for agent in &mut cast.agents {
             agent.start()?;
             say(&format!("An agent in {} has enrolled and connects over QUIC", agent.region()));
         }
+        resources::apply_shop(&client, &target, &webhooks).await?;
+        let editor = team::make(&client, &password).await.context("adding people")?;
+        notes::write(&editor).await.context("writing about the past")?;
+        job::start(&client).await?;
+        let page = format!("{url}/status/{}", notes::STATUS_PAGE);
+        subscriber::subscribe(&page, &mail_folder).await.context("subscribing to the page")?;
+        let month = mail_report(&client).await.context("mailing the report")?;
+        let checkout: Monitor = client.get(&format!("monitors/{CHECKOUT}")).await?;
+
         say("");
         say(&format!("  Console   {url}/"));
-        say(&format!("  Login     {EMAIL}"));
-        say(&format!("  Password  {}", login.password));
+        say(&format!("  Login     {}", team::OWNER));
+        say(&format!("  Password  {password}"));
         say(&format!("  Target    {}   (curl -X POST {}switch/all)", target.url(), target.url()));
+        say(&format!("  Status    {page}"));
+        say(&format!("  Report    {url}/ui/reports?month={month}"));
         say(&format!("  Mail      {}", mail_folder.display()));
-        Ok(Scene { client, target, inbox, monitor })
+        Ok(Scene { client, target, inbox, monitor: checkout.id.to_string(), started_at })
     }
 
     async fn enrol_agent(&self, client: &Client, region: &str) -> Result<Agent> {
@@ -115,22 +126,10 @@ impl Stage {
     }
 }
 
-async fn make_channels(client: &Client, webhook_url: &str) -> Result<()> {
-    let channel = |name: &str, kind: ChannelKind, config| NewChannel {
-        name: name.to_owned(),
-        kind: kind.as_str().to_owned(),
-        config,
-        default: true,
-        templates: Templates::default(),
-        remind_every: None,
-        time_zone: None,
-        enabled: true,
-    };
-    let webhook = channel("on-call-webhook", ChannelKind::Webhook, json!({ "url": webhook_url }));
-    client.create_channel(&webhook).await.context("creating the webhook channel")?;
-    let email =
-        channel("on-call-mail", ChannelKind::Email, json!({ "to": ["on-call@demo.example"] }));
-    client.create_channel(&email).await.context("creating the mail channel")?;
-    say("Two channels get notifications: a webhook and an e-mail address");
-    Ok(())
+/// Mails last month's report, and returns the month, such as `2026-03`.
+async fn mail_report(client: &Client) -> Result<String> {
+    client.post::<IgnoredAny>("report-schedules/monthly/send", &()).await?;
+    let month = Calendar::new(None).previous(CalendarUnit::Month, clock::now().0);
+    let first_day = date::utc(month.start);
+    Ok(format!("{}-{:02}", first_day.year(), first_day.month()))
 }

@@ -1,73 +1,40 @@
 //! The target of the demo: a small HTTP server that you can break.
 //!
 //! Agents send their region (`X-Hyperverge-Check: <monitor>/<region>/<slot>`), so the target
-//! can fail for one region only. Over HTTP, `POST /switch/good`, `/switch/all` or
-//! `/switch/<region>` sets for whom it fails, and `GET /switch` shows it.
+//! can fail for one region only. Over HTTP, `POST /switch/good`, `/switch/all`,
+//! `/switch/<region>` or `/switch/slow:<region>` sets its switch, and `GET /switch` shows it.
 //!
 //! `/` answers at once. `/services/<name>` takes as long as that service of the demo's shop. Of
-//! these, the switch breaks only `checkout`.
+//! these, the switch breaks only `checkout`. `/api/` is the shop's API. A slow region gets every
+//! answer late.
 
-use super::services::{CHECKOUT, Service};
+pub use super::switch::Switch;
+
+use super::services::{CHECKOUT, SLOW_MS, Service};
+use super::shop_api;
+use super::switch::SharedSwitch;
 use crate::clock;
 use anyhow::{Context, Result};
 use axum::Router;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, StatusCode};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
 use axum::routing::{get, post};
 use hyperverge_control_core::generated::variation;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::{Arc, RwLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 const CHECK_HEADER: &str = "x-hyperverge-check";
 
-/// For which regions the target fails.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Switch {
-    #[default]
-    Good,
-    BrokenFor(String),
-    BrokenForAll,
-}
-
-impl Switch {
-    /// The position with this name: `good`, `all` or a region.
-    pub fn named(name: &str) -> Self {
-        match name {
-            "good" => Self::Good,
-            "all" => Self::BrokenForAll,
-            region => Self::BrokenFor(region.to_owned()),
-        }
-    }
-
-    fn fails(&self, region: Option<&str>) -> bool {
-        match self {
-            Self::Good => false,
-            Self::BrokenFor(broken) => region == Some(broken),
-            Self::BrokenForAll => true,
-        }
-    }
-}
-
-impl std::fmt::Display for Switch {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Good => f.write_str("good"),
-            Self::BrokenFor(region) => write!(f, "broken for {region}"),
-            Self::BrokenForAll => f.write_str("broken for all"),
-        }
-    }
-}
-
-type Shared = Arc<RwLock<Switch>>;
-
 /// A running target. It stops when it is dropped.
 #[derive(Debug)]
 pub struct Target {
     address: SocketAddr,
-    switch: Shared,
+    switch: SharedSwitch,
+    token: String,
     server: JoinHandle<()>,
 }
 
@@ -81,18 +48,20 @@ impl Target {
     pub async fn start_at(ip: IpAddr) -> Result<Self> {
         let listener = TcpListener::bind((ip, 0)).await.context("opening the target")?;
         let address = listener.local_addr()?;
-        let switch = Shared::default();
+        let (switch, token) = (SharedSwitch::default(), clock::password());
         let router = Router::new()
             .route("/", get(answer))
             .route("/services/{name}", get(serve))
             .route("/switch", get(show))
             .route("/switch/{position}", post(throw))
-            .with_state(Arc::clone(&switch));
+            .with_state(switch.clone())
+            .merge(shop_api::router(&token))
+            .layer(from_fn_with_state(switch.clone(), delay));
         let server = tokio::spawn(async move {
             // The server runs until the task is aborted.
             axum::serve(listener, router).await.ok();
         });
-        Ok(Self { address, switch, server })
+        Ok(Self { address, switch, token, server })
     }
 
     /// The URL that a monitor checks.
@@ -100,14 +69,19 @@ impl Target {
         format!("http://{}/", self.address)
     }
 
+    /// The bearer token of the shop's API.
+    pub(super) fn token(&self) -> &str {
+        &self.token
+    }
+
     /// Sets the switch.
     pub fn set(&self, position: Switch) {
-        set(&self.switch, position);
+        self.switch.set(position);
     }
 
     /// The position of the switch.
     pub fn position(&self) -> Switch {
-        read(&self.switch)
+        self.switch.get()
     }
 }
 
@@ -117,12 +91,22 @@ impl Drop for Target {
     }
 }
 
-async fn answer(State(switch): State<Shared>, headers: HeaderMap) -> (StatusCode, &'static str) {
-    reply(read(&switch).fails(region(&headers)))
+async fn delay(State(switch): State<SharedSwitch>, request: Request, next: Next) -> Response {
+    if switch.get().slows(region(request.headers())) {
+        tokio::time::sleep(Duration::from_secs_f64(SLOW_MS / 1e3)).await;
+    }
+    next.run(request).await
+}
+
+async fn answer(
+    State(switch): State<SharedSwitch>,
+    headers: HeaderMap,
+) -> (StatusCode, &'static str) {
+    reply(switch.get().fails(region(&headers)))
 }
 
 async fn serve(
-    State(switch): State<Shared>,
+    State(switch): State<SharedSwitch>,
     Path(name): Path<String>,
     headers: HeaderMap,
 ) -> (StatusCode, &'static str) {
@@ -131,7 +115,7 @@ async fn serve(
     };
     let ms = service.usual_ms(region(&headers)) * variation(clock::now().0, &mut clock::rng());
     tokio::time::sleep(Duration::from_secs_f64(ms / 1e3)).await;
-    reply(name == CHECKOUT && read(&switch).fails(region(&headers)))
+    reply(name == CHECKOUT && switch.get().fails(region(&headers)))
 }
 
 fn region(headers: &HeaderMap) -> Option<&str> {
@@ -145,22 +129,13 @@ fn reply(fails: bool) -> (StatusCode, &'static str) {
     }
 }
 
-async fn show(State(switch): State<Shared>) -> String {
-    format!("{}\n", read(&switch))
+async fn show(State(switch): State<SharedSwitch>) -> String {
+    format!("{}\n", switch.get())
 }
 
-async fn throw(State(switch): State<Shared>, Path(position): Path<String>) -> String {
-    set(&switch, Switch::named(&position));
-    format!("{}\n", read(&switch))
-}
-
-// A poisoned lock still holds a valid position, because a position is replaced as a whole.
-fn read(switch: &Shared) -> Switch {
-    switch.read().unwrap_or_else(std::sync::PoisonError::into_inner).clone()
-}
-
-fn set(switch: &Shared, position: Switch) {
-    *switch.write().unwrap_or_else(std::sync::PoisonError::into_inner) = position;
+async fn throw(State(switch): State<SharedSwitch>, Path(position): Path<String>) -> String {
+    switch.set(Switch::named(&position));
+    format!("{}\n", switch.get())
 }
 
 #[cfg(test)]
@@ -187,6 +162,17 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn api_answers_only_with_its_token() {
+        rustls::crypto::ring::default_provider().install_default().ok();
+        let target = Target::start().await.expect("started");
+        let http = reqwest::Client::builder().no_proxy().build().expect("a client");
+        for (token, wanted) in [(target.token(), 200), ("another", 401)] {
+            let request = http.get(format!("{}api/orders", target.url())).bearer_auth(token);
+            assert_eq!(request.send().await.expect("an answer").status().as_u16(), wanted);
+        }
+    }
+
+    #[tokio::test]
     async fn the_switch_can_be_thrown_over_http() {
         rustls::crypto::ring::default_provider().install_default().ok();
         let target = Target::start().await.expect("started");
@@ -195,5 +181,7 @@ mod tests {
         let said = throw.send().await.expect("an answer").text().await.expect("text");
         assert_eq!(said, "broken for us-east\n");
         assert_eq!(target.position(), Switch::BrokenFor("us-east".into()));
+        http.post(format!("{}switch/slow:ap-south", target.url())).send().await.expect("an answer");
+        assert_eq!(target.position(), Switch::SlowFor("ap-south".into()));
     }
 }

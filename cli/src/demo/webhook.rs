@@ -26,25 +26,27 @@ struct Data {
     headline: String,
 }
 
-/// Starts a receiver on a free port of 127.0.0.1, and returns its URL. It runs as long as
-/// the program.
+/// Starts a receiver on a free port of 127.0.0.1, and returns its URL. It receives at
+/// `/on-call` and `/chat`, as long as the program runs.
 pub(super) async fn start(inbox: Inbox) -> Result<String> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
         .await
         .context("opening the webhook receiver")?;
-    let url = format!("http://{}/on-call", listener.local_addr()?);
-    let router = Router::new().route("/on-call", post(receive)).with_state(inbox);
+    let url = format!("http://{}", listener.local_addr()?);
+    let router = Router::new()
+        .route("/on-call", post(receive).with_state((inbox.clone(), Via::Webhook)))
+        .route("/chat", post(receive).with_state((inbox, Via::Chat)));
     tokio::spawn(async move {
         axum::serve(listener, router).await.ok();
     });
     Ok(url)
 }
 
-async fn receive(State(inbox): State<Inbox>, body: Bytes) -> StatusCode {
+async fn receive(State((inbox, via)): State<(Inbox, Via)>, body: Bytes) -> StatusCode {
     let Ok(Webhook { kind, data: Data { headline } }) = serde_json::from_slice(&body) else {
         return StatusCode::BAD_REQUEST;
     };
     let kind = kind.strip_prefix("incident.").unwrap_or(&kind).to_owned();
-    inbox.take(Notice { via: Via::Webhook, kind, headline });
+    inbox.take(Notice { via, kind, headline });
     StatusCode::NO_CONTENT
 }

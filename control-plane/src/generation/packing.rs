@@ -39,7 +39,7 @@ pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
     let mut rng = SmallRng::seed_from_u64(subject.monitor_id.as_u64_pair().1);
     let (mut series, mut count, mut log) = (Vec::new(), 0, String::new());
     for (_, generator) in &subject.series {
-        let interval_ms = generator.periods.first().map_or(0, |period| period.slots.interval_ms);
+        let interval_ms = generator.periods.last().map_or(0, |period| period.slots.interval_ms);
         let rule = Rule { spacing_ms: LEARNING_SPACING_MS, ..Rule::of(Kind::Http, interval_ms) };
         let (mut baseline, mut slowdowns) = (Baseline::default(), Vec::new());
         let mut generate = |from: i64, until: i64| {

@@ -6,6 +6,7 @@ use hyperverge_control_core::generated::{LABEL, MonitorPlan, PastPlan, Period, S
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_store::agents::{self, Agent, AgentFilter, AgentState};
 use hyperverge_control_store::{Tx, history, monitors, regions};
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -21,6 +22,8 @@ pub(super) struct Subject {
     /// The whole past, and the start of its recent part, ms.
     pub(super) range: Range<i64>,
     pub(super) recent_start: i64,
+    /// The oldest first, each with its time in the plan.
+    pub(super) revisions: Vec<Revision>,
     /// With the id of each one's region.
     pub(super) series: Vec<(Uuid, SeriesGenerator)>,
 }
@@ -50,42 +53,58 @@ impl Subject {
                 plan: plan.clone(),
                 range: past.start(end)..end,
                 recent_start: past.recent_start(end),
+                revisions: history::revisions(tx, organisation_id, monitor_id, end).await?,
                 series: Vec::new(),
             };
-            let revisions = history::revisions(tx, organisation_id, monitor_id, end).await?;
-            subject.add_series(&revisions, &agents).context(format!("monitor {}", plan.name))?;
+            let added = subject.date_revisions().and_then(|()| subject.add_series(&agents));
+            added.with_context(|| format!("monitor {}", plan.name))?;
             subjects.push(subject);
         }
         Ok(subjects)
     }
 
-    fn add_series(&mut self, all: &[Revision], agents: &BTreeMap<String, Agent>) -> Result<()> {
-        let (first, newest) = all.first().zip(all.last()).context("it cannot be read")?;
-        // The slot that is under way stays free, so that the agent makes its first check at once.
-        let until = self.range.end - interval_ms(&newest.spec);
-        let revisions = match first.number == newest.number {
-            true => vec![(first, self.range.start..until)],
-            false => vec![
-                (first, self.range.start..self.recent_start),
-                (newest, self.recent_start..until),
-            ],
-        };
-        for (revision, _) in &revisions {
+    fn date_revisions(&mut self) -> Result<()> {
+        let edits = self.revisions.len().checked_sub(1).context("it cannot be read")?;
+        ensure!(
+            edits == self.plan.edits.len(),
+            "`edits` must have {edits} times, one for each edit"
+        );
+        let edited = |ago: &Span| self.range.end.saturating_sub_unsigned(ago.as_millis());
+        let times = std::iter::once(self.range.start).chain(self.plan.edits.iter().map(edited));
+        for (revision, at) in self.revisions.iter_mut().zip(times) {
+            revision.created_at = at;
+        }
+        Ok(())
+    }
+
+    fn add_series(&mut self, agents: &BTreeMap<String, Agent>) -> Result<()> {
+        for revision in &self.revisions {
             self.validate(&revision.spec, agents)?;
         }
+        let newest = &self.revisions.last().context("it cannot be read")?.spec;
+        // So the newest check stays a row, and an outage is followed by its recovery.
+        let checks = (self.range.end - self.recent_start) / interval_ms(newest);
+        ensure!(
+            checks > i64::from(newest.policy.recover_after),
+            "`recent` must last more intervals than its `recover_after`"
+        );
+        // The slot that is under way stays free, so that the agent makes its first check at once.
+        let until = self.range.end - interval_ms(newest);
+        let ends = self.revisions.iter().skip(1).map(|next| next.created_at).chain([until]);
+        let revisions: Vec<_> = self.revisions.iter().zip(ends).collect();
         let count = u32::try_from(self.plan.regions.len())?;
         for (region, rank) in self.plan.regions.keys().zip(0..) {
             let agent = agents.get(region).with_context(|| format!("{region} has no agent"))?;
-            let periods = revisions.iter().map(|(revision, range)| Period {
+            let periods = revisions.iter().map(|(revision, end)| Period {
                 revision: revision.number,
                 slots: Slots::spread(self.monitor_id, interval_ms(&revision.spec), rank, count),
-                range: range.clone(),
+                range: revision.created_at..*end,
             });
             let generator = SeriesGenerator {
                 monitor_id: self.monitor_id,
                 region: region.clone(),
                 agent_id: agent.id.clone(),
-                address: address(&newest.spec),
+                address: address(newest),
                 periods: periods.collect(),
                 end: self.range.end,
             };
@@ -99,12 +118,6 @@ impl Subject {
         let is_labelled = spec.labels.get(name).is_some_and(|it| it == value);
         ensure!(is_labelled, "it must have the label `{name}: {value}` since its creation");
         ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
-        // So the newest check stays a row, and an outage is followed by its recovery.
-        let checks = (self.range.end - self.recent_start) / interval_ms(spec);
-        ensure!(
-            checks > i64::from(spec.policy.recover_after),
-            "`recent` must last more intervals than its `recover_after`"
-        );
         let named = spec.regions.iter().map(String::as_str);
         let regions = Vec::from_iter(seat_names(named, agents.keys().map(String::as_str)));
         let is_same = regions.iter().eq(self.plan.regions.keys());

@@ -42,15 +42,15 @@ async fn compute(
     failing: Range<i64>,
 ) -> Result<(MonitorSpec, Record)> {
     let Subject { organisation_id, monitor_id, range: ref past, .. } = *subject;
-    let revisions = history::revisions(tx, organisation_id, monitor_id, past.end).await?;
-    let spec = revisions.first().context("it cannot be read")?.spec.clone();
+    let revision = subject.revisions.iter().rfind(|it| it.created_at <= failing.start);
+    let spec = revision.context("its outage is before its creation")?.spec.clone();
     let margin = history::run_up(&spec);
     let range = failing.start - 1..(failing.end + margin).min(past.end);
     let read = (range.start - margin).max(past.start)..range.end;
     let mut window = Window { range, read, complete_through: past.end };
     let mut found = record::inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
     let mut inputs = found.pop().unwrap_or_default();
-    inputs.revisions = revisions;
+    inputs.revisions.clone_from(&subject.revisions);
     Ok((spec, record(inputs, &[(past.start, Some(Verdict::Up))], &window)))
 }
 

@@ -10,12 +10,14 @@ use hyperverge_control_store::{Store, generated, segments, series};
 
 pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
     let subject = &packed.subject;
-    let Subject { organisation_id, monitor_id, ref range, recent_start, .. } = *subject;
+    let Subject { organisation_id, monitor_id, ref range, .. } = *subject;
     let mut tx = store.begin().await?;
     let known = series::of_monitor(&mut tx, organisation_id, monitor_id, None).await?;
     ensure!(known.is_empty(), "it got real results meanwhile; stop the agents first");
-    generated::backdate_monitor(&mut tx, (organisation_id, monitor_id), range.start, recent_start)
-        .await?;
+    let ids = (organisation_id, monitor_id);
+    for revision in &subject.revisions {
+        generated::backdate_revision(&mut tx, ids, revision.number, revision.created_at).await?;
+    }
     for ((region_id, generator), checks) in subject.series.iter().zip(packed.series) {
         let origin = Origin {
             organisation_id,

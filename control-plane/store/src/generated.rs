@@ -25,21 +25,20 @@ pub async fn backdate_regions(
     tx.execute(SQL, params![organisation_id, start]).await.map(drop)
 }
 
-/// Stores that a monitor was created at `start`, and that its edits were made at `edited_at`.
-pub async fn backdate_monitor(
+/// Stores that a revision of a monitor was made at `at`. Call it for the oldest revision first.
+pub async fn backdate_revision(
     tx: &mut Tx,
     (organisation_id, monitor_id): (Uuid, Uuid),
-    start: i64,
-    edited_at: i64,
+    revision: i64,
+    at: i64,
 ) -> Result<(), StoreError> {
     const MONITOR: &str = "UPDATE monitors
-        SET created_at = $3, updated_at = CASE WHEN revision = 1 THEN $3 ELSE $4 END
+        SET created_at = CASE WHEN created_at > $3 THEN $3 ELSE created_at END, updated_at = $3
         WHERE organisation_id = $1 AND id = $2";
-    const REVISIONS: &str = "UPDATE monitor_revisions
-        SET created_at = CASE WHEN revision = 1 THEN $3 ELSE $4 END
-        WHERE organisation_id = $1 AND monitor_id = $2";
-    tx.execute(MONITOR, params![organisation_id, monitor_id, start, edited_at]).await?;
-    tx.execute(REVISIONS, params![organisation_id, monitor_id, start, edited_at]).await.map(drop)
+    const REVISION: &str = "UPDATE monitor_revisions SET created_at = $4
+        WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3";
+    tx.execute(MONITOR, params![organisation_id, monitor_id, at]).await?;
+    tx.execute(REVISION, params![organisation_id, monitor_id, revision, at]).await.map(drop)
 }
 
 /// Stores the ended assignment of a period.

@@ -25,7 +25,7 @@ const picture = async (page, name) => {
 mkdirSync(SHOTS, { recursive: true });
 const page = await open({ viewport: { width: 1280, height: 800 } });
 await page.getByRole("note").waitFor(WITHIN);
-await page.getByText("Up 12").waitFor(WITHIN);
+await page.getByText("Up 15").waitFor(WITHIN);
 await page.goto(`${BASE}/ui/compare?range=7d`);
 await page.locator(".tile.severe").first().waitFor(WITHIN);
 await picture(page, "compare");

@@ -18,8 +18,7 @@ pub type PhasesMs = [Option<f64>; 5];
 #[serde(deny_unknown_fields)]
 pub struct PastPlan {
     pub length: Span,
-    /// The checks of this last part stay rows, as those of a running installation do. An edited
-    /// monitor has its newest revision in this part, and its first one before.
+    /// The checks of this last part stay rows, as those of a running installation do.
     pub recent: Span,
     pub monitors: Vec<MonitorPlan>,
 }
@@ -29,6 +28,9 @@ pub struct PastPlan {
 #[serde(deny_unknown_fields)]
 pub struct MonitorPlan {
     pub name: String,
+    /// How long before the end of the past each edit of the monitor was made, the oldest first.
+    #[serde(default)]
+    pub edits: Vec<Span>,
     /// The usual durations in each of its regions.
     pub regions: BTreeMap<String, PhasesMs>,
     /// A time in which all regions get the status 503.
@@ -110,7 +112,11 @@ impl PastPlan {
             let range = episode.range(0);
             self.start(0) < range.start && !range.is_empty() && range.end <= self.recent_start(0)
         };
-        if !durations.all(|ms| (0.0..=LONGEST_PHASE_MS).contains(ms)) {
+        let revisions = std::iter::once(&self.length).chain(&monitor.edits);
+        let is_in_order = revisions.zip(&monitor.edits).all(|(before, edit)| before.0 > edit.0);
+        if !is_in_order || monitor.edits.iter().any(|edit| edit.0 < self.recent.0) {
+            Some("`edits` must be in order, and lie within the past before its recent part")
+        } else if !durations.all(|ms| (0.0..=LONGEST_PHASE_MS).contains(ms)) {
             Some("a phase must take from 0 ms to a minute")
         } else if !episodes.all(is_within) {
             Some("an outage or slowdown must lie within the past, and end before its recent part")
@@ -131,7 +137,7 @@ mod tests {
     use super::*;
 
     const PLAN: &str = r#"{ "length": "7d", "recent": "1h", "monitors": [{ "name": "shop",
-        "regions": { "east": [null, 1, null, 50, 1] }, "outage": { "ago": "9h", "lasts": "20m" },
+        "edits": ["5d", "4d"], "regions": { "east": [null, 1, null, 50, 1] }, "outage": { "ago": "9h", "lasts": "20m" },
         "slowdown": { "region": "east", "time": { "ago": "2d", "lasts": "3h" },
             "phases": [null, 1, null, 900, 1] } }] }"#;
 
@@ -145,6 +151,9 @@ mod tests {
             ("7d", "91d", "`length` must be at most"),
             ("1h", "8d", "shorter than `length`"),
             ("1h", "8h", "`recent` must be at most"),
+            ("5d", "3d", "`edits` must be in order"),
+            ("5d", "8d", "`edits` must be in order"),
+            ("4d", "30m", "`edits` must be in order"),
             ("900", "-1", "shop: a phase must take"),
             ("9h", "70m", "end before its recent part"),
             ("2d", "8d", "must lie within the past"),

@@ -20,7 +20,7 @@ async fn the_story_comes_true_and_leaves_nothing_behind() -> Result<()> {
     let status = tokio::time::timeout(STORY_WITHIN, demo.wait()).await??;
     ensure!(status.success(), "{status}; {}", demo.last_words());
     let told = std::fs::read_to_string(demo.log())?;
-    let start = ["week is generated, not measured", "Console   http://127.0.0.1:"];
+    let start = ["90 days that are generated, not measured", "Console   http://127.0.0.1:"];
     for words in start.into_iter().chain([">> webhook", ">> email", "All steps succeeded"]) {
         ensure!(told.contains(words), "it never said `{words}`:\n{told}");
     }
@@ -32,7 +32,7 @@ async fn told_to_stop_it_takes_everything_down() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let mut demo = start(folder.path())?;
     let log = demo.log().to_owned();
-    until("its first agent runs", WITHIN, async || {
+    until("its first agent runs", STORY_WITHIN, async || {
         ensure!(demo.ended()?.is_none(), "it ended; {}", demo.last_words());
         let told = std::fs::read_to_string(&log)?;
         let running = told.contains("An agent in");

@@ -7,6 +7,7 @@ mod compaction;
 mod confirmation;
 mod console;
 mod demo;
+mod demo_terminal;
 mod differences;
 mod document;
 mod documentation;

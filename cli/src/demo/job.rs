@@ -1,0 +1,30 @@
+//! The job `backup` of the demo. It only reports.
+//!
+//! Its first run fails, so that the console has a real incident with its notifications.
+
+use super::screen::say;
+use crate::client::{Client, connections};
+use anyhow::{Context, Result};
+use hyperverge_api_types::Heartbeat;
+use std::time::Duration;
+
+/// The `interval` of its monitor in `shop.yaml`.
+const INTERVAL: Duration = Duration::from_secs(30);
+
+/// Reports the failed run. Good runs follow as long as the program runs.
+pub(super) async fn start(client: &Client) -> Result<()> {
+    let job: Heartbeat = client.get("monitors/backup/heartbeat").await?;
+    let url = job.url.context("the job has no address")?;
+    let http = connections(&url, INTERVAL)?;
+    let failure = http.post(format!("{url}/1")).body("The demo lets the first run fail.\n");
+    failure.send().await?.error_for_status().context("reporting for the job")?;
+    say("The job `backup` fails its first run on purpose, and the channel `team-chat` is notified");
+    tokio::spawn(async move {
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            // If somebody deletes the monitor or changes its key, the console shows the effect.
+            http.post(&url).body("The demo lets this run succeed.\n").send().await.ok();
+        }
+    });
+    Ok(())
+}

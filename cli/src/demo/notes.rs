@@ -1,0 +1,66 @@
+//! What a team would have written: posts and comments about the generated outages, a correction
+//! and a silence.
+
+use crate::client::{Client, Incident};
+use crate::clock;
+use anyhow::Result;
+use hyperverge_api_types::{
+    Matchers, NewComment, NewCorrection, NewSilence, NewStatusPost, NewStatusUpdate, Timestamp,
+};
+use hyperverge_control_core::notification::Labels;
+use hyperverge_control_core::status_page::{PostKind, PostState};
+use hyperverge_control_core::uptime::CorrectionKind;
+use serde::de::IgnoredAny;
+
+/// The name of the status page in `shop.yaml`.
+pub(super) const STATUS_PAGE: &str = "shop";
+const MINUTE_MS: i64 = 60_000;
+const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
+
+pub(super) async fn write(editor: &Client) -> Result<()> {
+    for incident in editor.incidents().await? {
+        if let Some(resolved_at) = incident.resolved_at {
+            describe(editor, &incident, resolved_at).await?;
+        }
+    }
+    let now = clock::now().0;
+    let correction = NewCorrection {
+        kind: CorrectionKind::Outage,
+        monitors: vec!["card-tokens".to_owned()],
+        labels: Labels::new(),
+        starts_at: Timestamp(now - 20 * DAY_MS),
+        ends_at: Timestamp(now - 20 * DAY_MS + 25 * MINUTE_MS),
+        reason: "Cards were declined, although the service answered (generated)".to_owned(),
+    };
+    editor.post::<IgnoredAny>("corrections", &correction).await?;
+    let silence = NewSilence {
+        comment: "Recommendations move to a new cluster".to_owned(),
+        matchers: Matchers { labels: Labels::new(), monitors: vec!["recommendations".to_owned()] },
+        starts_at: None,
+        ends_at: Timestamp(now + 2 * DAY_MS),
+    };
+    editor.post::<IgnoredAny>("silences", &silence).await?;
+    Ok(())
+}
+
+async fn describe(editor: &Client, incident: &Incident, resolved_at: Timestamp) -> Result<()> {
+    let text = "This outage is generated. In a real one, the team keeps its notes here.".to_owned();
+    let comments = format!("incidents/{}/comments", incident.id);
+    editor.post::<IgnoredAny>(&comments, &NewComment { text }).await?;
+    let update = |at, state, text: &str| NewStatusUpdate { at: Some(at), state, text: text.into() };
+    let post = NewStatusPost {
+        page: STATUS_PAGE.to_owned(),
+        kind: PostKind::Incident,
+        title: "Requests fail (generated)".to_owned(),
+        parts: None,
+        incident_id: Some(incident.id),
+        starts_at: Some(incident.started_at),
+        ends_at: None,
+        updates: vec![
+            update(incident.opened_at, PostState::Looking, "We are looking for the cause."),
+            update(resolved_at, PostState::Over, "We have undone a change. Everything works."),
+        ],
+    };
+    editor.post::<IgnoredAny>("status-posts", &post).await?;
+    Ok(())
+}

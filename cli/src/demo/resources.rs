@@ -1,0 +1,37 @@
+//! Applies the demo's monitors, channels and other resources, as `hyperverge apply` does.
+
+use super::target::Target;
+use crate::client::Client;
+use crate::code::parse;
+use anyhow::{Context, Result, ensure};
+use hyperverge_api_types::{ApplyRequest, ApplyResult};
+use serde::Serialize;
+
+const SHOP: &str = include_str!("shop.yaml");
+
+/// Applies `shop.yaml`. `webhooks` is the address of the demo's receiver.
+pub(super) async fn apply_shop(client: &Client, target: &Target, webhooks: &str) -> Result<()> {
+    let text = SHOP
+        .replace("${TARGET}", target.url().trim_end_matches('/'))
+        .replace("${TOKEN}", target.token())
+        .replace("${WEBHOOKS}", webhooks);
+    let entries = parse::entries(&text).context("reading shop.yaml")?;
+    apply(client, entries.into_iter().map(|(_, resource)| resource).collect()).await
+}
+
+/// Creates or changes all of these resources, or none.
+pub(super) async fn apply(client: &Client, resources: Vec<impl Serialize>) -> Result<()> {
+    let request = ApplyRequest {
+        source: "demo".to_owned(),
+        resources,
+        prune: false,
+        dry_run: false,
+        take_over: None,
+        paths: Vec::new(),
+        repository: None,
+    };
+    let mut result: ApplyResult = client.post("apply", &request).await?;
+    result.items.retain(|item| !item.errors.is_empty());
+    ensure!(result.applied, "the control plane refused these resources: {:?}", result.items);
+    Ok(())
+}

@@ -1,0 +1,136 @@
+# The demo applies this file, as `hyperverge apply` does. `past.rs` adds a monitor for each service.
+
+kind: Secret
+name: SHOP_TOKEN
+hosts: ["${TARGET}"]
+value: "${TOKEN}"
+---
+kind: Monitor
+name: orders-api
+target: "${TARGET}/api/orders"
+interval: 10s
+labels: { team: orders }
+http:
+  auth: { bearer: "{{secret.SHOP_TOKEN}}" }
+warn:
+  schema: { type: object, required: [waiting], properties: { waiting: { type: integer } } }
+assert: ["response.json().waiting < 100"]
+measure: { waiting: "response.json().waiting" }
+---
+kind: Monitor
+name: purchase
+type: flow
+target: "${TARGET}"
+interval: 15s
+labels: { team: orders }
+http:
+  auth: { bearer: "{{secret.SHOP_TOKEN}}" }
+flow:
+  steps:
+    - { name: fill a basket, method: POST, path: /api/baskets, status: "201", take: { basket: "response.json().id" } }
+    - { name: order, method: POST, path: "/api/baskets/{{basket}}/order", assert: ["response.json().is_paid"] }
+    - { name: remove the basket, method: DELETE, path: "/api/baskets/{{basket}}", cleanup: true }
+---
+kind: Monitor
+name: backup
+type: heartbeat
+target: a backup that the demo pretends to make
+interval: 30s
+heartbeat: { grace: 1m }
+labels: { team: platform }
+notify: [team-chat]
+---
+kind: Channel
+name: on-call-webhook
+type: webhook
+config: { url: "${WEBHOOKS}/on-call" }
+default: true
+---
+kind: Channel
+name: on-call-mail
+type: email
+config: { to: [on-call@example.com] }
+default: true
+---
+kind: Channel
+name: team-chat
+type: webhook
+config: { url: "${WEBHOOKS}/chat" }
+default: false
+---
+kind: Channel
+name: team-lead-mail
+type: email
+config: { to: [team-lead@example.com] }
+default: false
+---
+kind: Route
+name: shop-outages
+match: { labels: { team: shop }, severity: [critical] }
+channels: [on-call-webhook, on-call-mail]
+escalate: [{ after: 1m, channels: [team-lead-mail] }]
+---
+kind: Route
+name: slow-regions
+match: { subject: [latency] }
+channels: [team-chat]
+---
+kind: MaintenanceWindow
+name: Weekly database upgrade
+matchers: { monitors: [invoices] }
+starts_at: "2026-02-01T02:00:00Z"
+ends_at: "2026-02-01T03:00:00Z"
+repeats: { "on": [sunday], time_zone: UTC }
+---
+kind: StatusPage
+name: shop
+title: Example Shop (generated past)
+published: true
+groups:
+  - name: Shop
+    parts:
+      - { name: Catalogue, monitors: [product-pages, search, image-cache] }
+      - { name: Checkout, monitors: [basket, checkout] }
+      - { name: Accounts, monitors: [login, profile] }
+  - name: Payments
+    parts:
+      - { name: Card payments, monitors: [payments-api, card-tokens] }
+      - { name: Invoices, monitors: [invoices] }
+---
+kind: Objective
+name: checkout-up
+title: Customers can check out
+monitors: [checkout]
+target: 99.5
+notify: [team-chat]
+---
+kind: Objective
+name: payments-up
+title: Payments work
+monitors: [payments-api]
+target: 99.9
+notify: [team-chat]
+---
+kind: Objective
+name: login-up
+title: Customers can sign in
+monitors: [login]
+target: 99.95
+window: 90d
+notify: [team-chat]
+---
+kind: Objective
+name: search-fast
+title: Search answers quickly
+monitors: [search]
+target: 99
+latency: 500ms
+window: 7d
+notify: [team-chat]
+---
+kind: ReportSchedule
+name: monthly
+title: Availability of the shop (generated past)
+to: [management@example.com]
+every: month
+group_by: team

@@ -1,0 +1,63 @@
+//! The switch of the demo's target: for which regions it fails, or is slow.
+
+use std::sync::{Arc, PoisonError, RwLock};
+
+/// A position of the switch.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Switch {
+    #[default]
+    Good,
+    BrokenFor(String),
+    BrokenForAll,
+    SlowFor(String),
+}
+
+impl Switch {
+    /// The position with this name: `good`, `all`, a region, or `slow:` and a region.
+    pub fn named(name: &str) -> Self {
+        match (name, name.strip_prefix("slow:")) {
+            ("good", _) => Self::Good,
+            ("all", _) => Self::BrokenForAll,
+            (_, Some(region)) => Self::SlowFor(region.to_owned()),
+            (region, None) => Self::BrokenFor(region.to_owned()),
+        }
+    }
+
+    pub(super) fn fails(&self, region: Option<&str>) -> bool {
+        match self {
+            Self::Good | Self::SlowFor(_) => false,
+            Self::BrokenFor(broken) => region == Some(broken),
+            Self::BrokenForAll => true,
+        }
+    }
+
+    pub(super) fn slows(&self, region: Option<&str>) -> bool {
+        matches!(self, Self::SlowFor(slow) if region == Some(slow))
+    }
+}
+
+impl std::fmt::Display for Switch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Good => f.write_str("good"),
+            Self::BrokenFor(region) => write!(f, "broken for {region}"),
+            Self::BrokenForAll => f.write_str("broken for all"),
+            Self::SlowFor(region) => write!(f, "slow for {region}"),
+        }
+    }
+}
+
+/// Clones share one position. A poisoned lock still holds a valid one, because a position is
+/// replaced as a whole.
+#[derive(Debug, Clone, Default)]
+pub(super) struct SharedSwitch(Arc<RwLock<Switch>>);
+
+impl SharedSwitch {
+    pub(super) fn get(&self) -> Switch {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn set(&self, position: Switch) {
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = position;
+    }
+}

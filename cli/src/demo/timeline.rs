@@ -1,0 +1,64 @@
+//! Prints what the control plane decides about `checkout`, also when it notifies nobody.
+
+use super::scene::Scene;
+use super::screen::note;
+use crate::client::ClientError;
+use hyperverge_api_types::{ExplainedDecision, IncidentExplanation};
+use hyperverge_control_core::incident::IncidentState;
+use std::convert::Infallible;
+use std::time::Duration;
+
+const POLL_EVERY: Duration = Duration::from_secs(1);
+
+/// How far the newest incident is printed.
+#[derive(Default)]
+struct Position {
+    incident: String,
+    decision: i64,
+    is_resolved: bool,
+}
+
+/// Prints each new decision.
+pub(super) async fn follow(scene: &Scene) -> Infallible {
+    let mut position = Position::default();
+    loop {
+        // The next round prints what this one missed, and the key `s` shows the error.
+        print_news(scene, &mut position).await.ok();
+        tokio::time::sleep(POLL_EVERY).await;
+    }
+}
+
+async fn print_news(scene: &Scene, position: &mut Position) -> Result<(), ClientError> {
+    let Some(newest) = scene.incidents().await?.into_iter().next() else { return Ok(()) };
+    let incident = newest.id.to_string();
+    if position.incident != incident {
+        *position = Position { incident, ..Position::default() };
+    } else if position.is_resolved {
+        return Ok(());
+    }
+    let path = format!("incidents/{}/explain", newest.id);
+    let explanation: IncidentExplanation = scene.client.get(&path).await?;
+    position.is_resolved = explanation.incident.state.is(IncidentState::Resolved);
+    for decision in &explanation.decisions {
+        if decision.number > position.decision {
+            position.decision = decision.number;
+            print(decision);
+        }
+    }
+    Ok(())
+}
+
+fn print(ExplainedDecision { kind, summary, reasons, .. }: &ExplainedDecision) {
+    match kind.as_str() {
+        "opened" | "widened" | "resolved" => note(&format!("incident {kind}: {summary}")),
+        "held" if summary.contains("is flapping") => {
+            note(&format!("no all-clear yet: {summary}"));
+            // The first reason only counts the regions.
+            for reason in reasons.iter().skip(1) {
+                note(&format!("why: {reason}"));
+            }
+        }
+        "held" => note(&format!("no notification yet: {summary}")),
+        _ => {}
+    }
+}
