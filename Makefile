@@ -28,7 +28,7 @@ lint: ## lints of scripts, format, clippy and documentation, warnings are errors
 	scripts/code-docs
 
 .PHONY: packages
-packages: ## deb and rpm of agent, control plane and command line, into target/packages (ARCH="amd64 arm64" for both)
+packages: ## deb and rpm of agent, control plane, command line and one host, into target/packages (ARCH="amd64 arm64" for both)
 	scripts/packages $(ARCH)
 
 .PHONY: release
@@ -40,11 +40,11 @@ package-check: ## installs the packages of `make release` in Debian roots of the
 	scripts/package-check
 
 .PHONY: images
-images: ## both container images (BASE=… for a base of your own; needs podman or docker)
+images: ## the container images (BASE=… for a base of your own; needs podman or docker)
 	scripts/images "$(BASE)"
 
 .PHONY: image-archives
-image-archives: ## both container images as files, into target/image-archives (needs podman)
+image-archives: ## the container images as files, into target/image-archives (needs podman)
 	scripts/image-archives
 
 .PHONY: scan-images

@@ -9,9 +9,10 @@
 //! | 3 check | [`engine`], [`runner`], [`probe`] |
 //! | 4 result | [`rows`], [`spool`], [`link`] |
 //!
-//! [`app`] puts them together. [`enroll`], [`rotate_key`] and [`doctor`] are other commands.
+//! [`app`] puts them together. [`enroll`], [`allow`], [`rotate_key`] and [`doctor`] are other commands.
 
 pub mod addresses;
+pub mod allow;
 pub mod app;
 pub mod assignments;
 pub mod clock;

@@ -2,10 +2,10 @@
 
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
-use hyperverge_agent::config::Config;
+use hyperverge_agent::config::{Config, DEFAULT_FILE};
 use hyperverge_agent::prober::RealProber;
 use hyperverge_agent::status::Report;
-use hyperverge_agent::{app, doctor, enroll, limits, logging, rotate_key, server};
+use hyperverge_agent::{allow, app, doctor, enroll, limits, logging, rotate_key, server};
 use hyperverge_protocol::identity::fingerprint;
 use std::io::Write;
 use std::path::PathBuf;
@@ -36,6 +36,12 @@ enum Command {
         /// Do nothing if this host is enrolled already.
         #[arg(long)]
         once: bool,
+    },
+    /// Let checks reach private addresses. It edits the configuration file, so run it as root.
+    Allow {
+        /// An address or a network, such as 10.0.0.0/8.
+        #[arg(required = true, value_name = "NETWORK")]
+        networks: Vec<String>,
     },
     /// Give this agent a new key, while it runs or not. It keeps its id.
     RotateKey,
@@ -73,7 +79,14 @@ fn main() -> ExitCode {
 fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
     let config = || Config::load(arguments.config.as_deref());
     match arguments.command {
-        Command::Run => run(&config()?),
+        Command::Run => config().map_err(Into::into).and_then(|it| run(&it)).map_err(|error| {
+            anyhow::anyhow!("{error:#}\n`hyperverge-agent doctor` checks each step of a start")
+        }),
+        Command::Allow { networks } => {
+            allow::allow(&arguments.config.unwrap_or_else(|| DEFAULT_FILE.into()), &networks)?;
+            say("allowed; restart the agent to apply it");
+            Ok(ExitCode::SUCCESS)
+        }
         Command::Enroll { token, once } => {
             let config = config()?;
             let _logging = logging::start(&config.log)?;

@@ -154,6 +154,13 @@ pub struct CreatedEnrollmentToken {
     pub uses: i64,
     #[serde(default)]
     pub ephemeral: bool,
+    /// A line for the shell of a new host. It installs, enrols and starts the agent, and contains
+    /// the token. Null if the control plane has no packages of the agent.
+    #[serde(default)]
+    pub install_line: Option<String>,
+    /// Why there is no line, or why other hosts cannot use it.
+    #[serde(default)]
+    pub install_note: Option<String>,
 }
 debug_without_fields!(CreatedEnrollmentToken);
 

@@ -26,6 +26,9 @@ pub struct Credentials {
     /// code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
+    /// Needed to register at an installation on one host: the code in the address that it printed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setup_code: Option<String>,
 }
 debug_without_fields!(Credentials);
 

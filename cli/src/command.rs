@@ -20,7 +20,7 @@ use crate::commands::{
 use crate::session::Output;
 use crate::{
     backtest, check, client, code, commands, demo, discover, gate, import, incidents, login,
-    monitors, print, status,
+    monitors, one_host, print, status,
 };
 use clap::{CommandFactory, Parser, Subcommand};
 use futures_util::future::LocalBoxFuture;
@@ -42,6 +42,8 @@ pub struct Arguments {
 enum Command {
     /// Run a demo on this machine: a control plane, three agents, and a target that you can break.
     Demo(demo::Options),
+    /// Run a control plane with its own agent, as the container image `hyperverge` does.
+    OneHost(one_host::Options),
     /// Sign in to a control plane, for all other commands.
     Login(login::Options),
     /// Sign out.
@@ -102,7 +104,7 @@ enum Command {
     /// List, create, change and test channels, which send notifications.
     #[command(subcommand)]
     Channels(ChannelsCommand),
-    /// List, test and delete routes, which send incidents to more channels.
+    /// List, create, test and delete routes, which send incidents to more channels.
     #[command(subcommand)]
     Routes(RoutesCommand),
     /// Create and rotate named secrets, which monitors and channels share.
@@ -152,6 +154,7 @@ impl Arguments {
             }
             match self.command {
                 Command::Demo(options) => demo::run(options).await,
+                Command::OneHost(options) => one_host::run(options).await,
                 Command::Login(options) => login::run(options).await,
                 Command::Logout => login::logout().await,
                 Command::Whoami(output) => login::whoami(output).await,

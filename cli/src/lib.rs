@@ -27,6 +27,7 @@ pub mod incidents;
 pub mod login;
 mod malformed;
 pub mod monitors;
+pub mod one_host;
 mod paths;
 pub mod print;
 pub mod session;

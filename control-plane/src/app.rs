@@ -10,6 +10,7 @@
 mod collector;
 mod database;
 mod link;
+mod one_host;
 mod routes;
 mod tasks;
 
@@ -22,6 +23,7 @@ use crate::startup::{self, Configured, known_keys};
 use anyhow::{Context, bail};
 use futures_util::future::LocalBoxFuture;
 use hyperverge_control_base::keys::{self, Absent};
+use hyperverge_control_base::one_host::OneHost;
 use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_base::settings::{Bound, with_port};
 use hyperverge_control_gateway::ingest::{self, IngestHandle};
@@ -167,6 +169,10 @@ impl App {
             presence::round(shared, shared.run).await.ok();
         }
         tasks.spawn_periodic(&process, Some(Role::Api));
+        if let Some(host) = OneHost::of(&shared.settings()).filter(|_| roles.has(Role::Api)) {
+            one_host::invite_owner(shared, &host).await?;
+            tasks.spawn("setup", one_host::enrol_agent(shared.clone(), host, tasks.stop.clone()));
+        }
         let mut entrance = None;
         if let Some(endpoint) = self.link.take() {
             let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());

@@ -10,6 +10,8 @@ use std::time::Duration;
 pub const READY_PROBE: Duration = Duration::from_secs(2);
 /// How long it waits if a bulk request is writing to SQLite. It then repeats its last answer.
 pub const READY_BEHIND_BULK: Duration = Duration::from_millis(250);
+/// How often a new installation on one host checks whether its owner has registered.
+pub const OWNER_LOOK: Duration = Duration::from_millis(500);
 /// How often a process checks whether it needs a restart.
 pub const STUCK_CHECK: Duration = Duration::from_secs(10);
 /// How long the database must refuse this process's writes before a restart is considered.

@@ -179,7 +179,11 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     // First of all, because SIGHUP ends a process that does not listen for it.
     let hangups = signal(SignalKind::hangup())?;
     let roles = Roles::new(roles);
-    let configured = startup::examine(source.source()?, &roles)?;
+    let configured = startup::examine(source.source()?, &roles).map_err(|error| {
+        let check =
+            "`hyperverge-control-plane check-config` checks the configuration without a start";
+        anyhow::anyhow!("{}\n{check}", telemetry::chain(&error))
+    })?;
     let _logging = telemetry::install(&configured.settings.log)?;
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         anyhow::bail!("another TLS provider is installed already");

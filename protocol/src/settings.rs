@@ -26,6 +26,8 @@ const ENV_OTHERS: [&str; 5] = [
 const ENV_TESTS: &str = "HYPERVERGE_TEST_";
 /// Variables for the passphrase of a backup, which is not a setting.
 const ENV_BACKUP: &str = "HYPERVERGE_BACKUP_";
+/// `hyperverge one-host` passes these to its agent. Both programs have settings of the same name.
+pub const ENV_OWN_AGENT: &str = "HYPERVERGE_AGENT_";
 
 /// Why settings are refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -66,7 +68,7 @@ impl Override {
     /// The override that an environment variable makes: `HYPERVERGE_DATABASE__URL` sets
     /// `database.url`. Returns `None` for other variables.
     pub fn from_env(name: &str, text: &str) -> Option<Self> {
-        let others = [ENV_TESTS, ENV_BACKUP];
+        let others = [ENV_TESTS, ENV_BACKUP, ENV_OWN_AGENT];
         if ENV_OTHERS.contains(&name) || others.iter().any(|prefix| name.starts_with(prefix)) {
             return None;
         }

@@ -65,11 +65,6 @@ impl EnrollmentToken {
         }
     }
 
-    /// Adds the control plane's `public_url`.
-    pub fn with_url(self, url: &str) -> Self {
-        Self { url: Some(url.to_owned()), ..self }
-    }
-
     /// The text an operator copies.
     pub fn to_text(&self) -> String {
         let json = serde_json::to_vec(self).unwrap_or_default();

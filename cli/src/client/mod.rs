@@ -370,7 +370,7 @@ impl Client {
 
 fn credentials(login: &Login) -> Value {
     let Login { email, password, code } = login.clone();
-    json!(Credentials { email, password, code, cookie: false })
+    json!(Credentials { email, password, code, cookie: false, setup_code: None })
 }
 
 fn read<T: DeserializeOwned>(method: Method, path: &str, bytes: &[u8]) -> Result<T, ClientError> {

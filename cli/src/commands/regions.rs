@@ -3,11 +3,12 @@
 use super::{Named, Resource, act, comparison, find, list};
 use crate::print::{self, optional, row};
 use crate::session::{Output, argument, client};
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::Subcommand;
 use hyperverge_api_types::{
     CreatedEnrollmentToken, EnrollmentToken, NewEnrollmentToken, Page, Region, RegionPatch,
 };
+use std::io::IsTerminal;
 
 impl Resource for Region {
     type List = Page<Self>;
@@ -54,7 +55,8 @@ pub enum RegionsCommand {
     List(Output),
     /// Say what differs between regions now, and compare them over a range.
     Compare(comparison::Options),
-    /// Print a token that enrols agents in a region. If the region is new, it is created.
+    /// Print a token that enrols agents in a region, and at a terminal a line to paste on a new
+    /// host. If the region is new, it is created.
     Enrol {
         /// The region's name.
         region: String,
@@ -70,6 +72,9 @@ pub enum RegionsCommand {
         /// Create the region as a private one, which checks only monitors that name it.
         #[arg(long)]
         private: bool,
+        /// Print only the line that installs and enrols an agent, instead of the token.
+        #[arg(long)]
+        line: bool,
     },
     /// List enrolment tokens, without their secrets.
     Tokens(Output),
@@ -94,7 +99,7 @@ impl RegionsCommand {
         match self {
             Self::List(output) => list::<Region>(output).await,
             Self::Compare(options) => comparison::run(options).await,
-            Self::Enrol { region, expires_in, uses, ephemeral, private } => {
+            Self::Enrol { region, expires_in, uses, ephemeral, private, line } => {
                 let body = NewEnrollmentToken {
                     region,
                     expires_in: Some(argument("expires_in", &expires_in)?),
@@ -104,8 +109,7 @@ impl RegionsCommand {
                 };
                 let made: CreatedEnrollmentToken =
                     client()?.post("enrollment-tokens", &body).await?;
-                print::line(&made.token);
-                Ok(())
+                print_token(&made, line)
             }
             Self::Tokens(output) => list::<EnrollmentToken>(output).await,
             Self::DeleteToken(named) => act::<EnrollmentToken>(&named, None, "deleted").await,
@@ -121,6 +125,25 @@ impl RegionsCommand {
             Self::Retire(named) => act::<Region>(&named, None, "retired").await,
         }
     }
+}
+
+/// The line contains the token. So only a terminal gets it unasked, and never the log of a script.
+fn print_token(made: &CreatedEnrollmentToken, wants_line: bool) -> Result<()> {
+    let (line, note) = (made.install_line.as_deref(), made.install_note.as_deref());
+    let is_terminal = std::io::stdout().is_terminal();
+    if wants_line {
+        let why = note.unwrap_or("this control plane is too old to give a line");
+        print::line(line.with_context(|| why.to_owned())?);
+    } else {
+        print::line(&made.token);
+        if let Some(line) = line.filter(|_| is_terminal) {
+            let how = "To install an agent with this token, paste this line on its host:";
+            let allow = "To let it check a private network, add: --allow 10.0.0.0/8";
+            ["", how, "", line, "", allow].into_iter().for_each(print::aside);
+        }
+    }
+    note.into_iter().filter(|_| wants_line || is_terminal).for_each(print::aside);
+    Ok(())
 }
 
 async fn change(named: &Named, patch: RegionPatch) -> Result<()> {

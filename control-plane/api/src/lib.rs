@@ -43,6 +43,7 @@ mod from_stored;
 mod front;
 mod id;
 pub mod input;
+mod install;
 pub mod limits;
 pub mod page;
 mod pages;
@@ -60,7 +61,7 @@ pub use documentation::{openapi, openapi_text};
 pub use front::around;
 pub use hyperverge_api_types::Timestamp;
 pub use problem::Problem;
-pub use v1::convert_upload;
+pub use v1::{convert_upload, own_agent_token};
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
@@ -91,6 +92,7 @@ pub struct Api {
     /// For mails that people request without a session.
     pub(crate) mails: Arc<Throttle>,
     pub(crate) recent_passwords: Arc<RecentPasswords>,
+    agent_packages: Arc<install::PackageFolder>,
     boards: Arc<v1::Boards>,
     converters: Arc<v1::Converters>,
     differences: Arc<v1::DifferenceCache>,
@@ -109,6 +111,7 @@ impl Api {
             scrapes: Arc::default(),
             mails: Arc::default(),
             recent_passwords: Arc::default(),
+            agent_packages: Arc::default(),
             boards: Arc::default(),
             converters: Arc::default(),
             differences: Arc::default(),
@@ -126,7 +129,7 @@ impl Api {
 /// routes can be added first. The limits on sign-ins need `ConnectInfo<SocketAddr>` in each request.
 pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: ConsoleFiles) -> Router {
     let (routes, _) = v1::routes().split_for_parts();
-    let others = console::router(console).merge(pages::router());
+    let others = console::router(console).merge(pages::router()).merge(install::router());
     layered(
         Api { bulk_writes, ..Api::new(shared) },
         routes.merge(others).merge(ping::router()),

@@ -49,6 +49,10 @@ pub const ENROLLMENT_TOKEN_DEFAULT: Duration = Duration::from_secs(3_600);
 pub const ENROLLMENT_TOKEN_MIN: Duration = Duration::from_secs(60);
 /// See [`ENROLLMENT_TOKEN_DEFAULT`].
 pub const ENROLLMENT_TOKEN_MAX: Duration = Duration::from_secs(366 * 24 * 3_600);
+/// The lifetime of the token for the agent of an installation on one host.
+pub const OWN_AGENT_TOKEN: Duration = Duration::from_secs(24 * 3_600);
+/// Packages of the agent that the control plane serves.
+pub const AGENT_PACKAGES: usize = 256;
 /// Agents that one token may enrol.
 pub const ENROLLMENT_TOKEN_USES: i64 = 1_000_000;
 /// Failing regions of monitors that a comparison of versions reads.

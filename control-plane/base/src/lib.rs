@@ -6,6 +6,7 @@ pub mod clock;
 pub mod feasible;
 pub mod keys;
 pub mod limits;
+pub mod one_host;
 pub mod roles;
 pub mod settings;
 pub mod telemetry;

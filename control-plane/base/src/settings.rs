@@ -72,7 +72,7 @@ pub struct ServerSettings {
     pub listen: String,
     /// The URL for people. Links in notifications begin with it.
     pub public_url: String,
-    /// Nobody has set `public_url`, so it comes from `listen`.
+    /// Nobody has set `public_url`, so it comes from `listen` or from the first registration.
     #[serde(skip)]
     pub is_url_guessed: bool,
     /// PEM files. Empty: plain HTTP, for use behind a proxy with TLS.
@@ -86,6 +86,8 @@ pub struct ServerSettings {
     pub page_hosts: Vec<String>,
     /// Whether `/metrics` answers requests that a reverse proxy has passed on.
     pub proxied_metrics: bool,
+    /// The folder with the agent's packages, which new hosts download.
+    pub agent_packages: String,
 }
 
 /// `[link]`: the QUIC listener for agents.
@@ -259,6 +261,7 @@ impl Default for ServerSettings {
             cors_origins: Vec::new(),
             page_hosts: Vec::new(),
             proxied_metrics: true,
+            agent_packages: "/usr/share/hyperverge/agent-packages".into(),
         }
     }
 }
@@ -339,9 +342,14 @@ impl Settings {
         if !self.keys.dir.is_empty() {
             return PathBuf::from(&self.keys.dir);
         }
+        self.data_dir().join("keys")
+    }
+
+    /// The folder of the SQLite file, or the system's default.
+    pub fn data_dir(&self) -> PathBuf {
         match self.sqlite_file() {
-            Some(path) => path.parent().unwrap_or(Path::new(".")).join("keys"),
-            None => PathBuf::from("/var/lib/hyperverge/keys"),
+            Some(path) => path.parent().unwrap_or(Path::new(".")).to_owned(),
+            None => PathBuf::from("/var/lib/hyperverge"),
         }
     }
 

@@ -66,6 +66,13 @@ pub async fn first(tx: &mut Tx) -> Result<Option<Uuid>, StoreError> {
     tx.fetch_optional(SQL, params![]).await?.map(|row| row.get("organisation_id")).transpose()
 }
 
+/// That organisation, and the person who registered it.
+pub async fn first_owner(tx: &mut Tx) -> Result<Option<(Uuid, Uuid)>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, owner_id FROM installation";
+    let Some(row) = tx.fetch_optional(SQL, params![]).await? else { return Ok(None) };
+    Ok(Some((row.get("organisation_id")?, row.get("owner_id")?)))
+}
+
 /// The organisation with this id or name. `None` if several have the name.
 pub async fn find(tx: &mut Tx, named: &str) -> Result<Option<Uuid>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM organisations

@@ -46,6 +46,7 @@ mod suppressions;
 pub(super) use apply::Put;
 pub(super) use board::Boards;
 pub(super) use comparison::DifferenceCache;
+pub use enrollment_tokens::own_agent_token;
 pub(crate) use imports::Converters;
 pub use imports::convert_upload;
 

@@ -1,7 +1,8 @@
 //! Reads the configuration file and the environment, and remembers where each value came from.
 
 use super::error::{FILE_BYTES, LoadError, SECRET_KEYS};
-use super::{ReadSecret, SettingProblem, Settings, check, managed, postgres_urls};
+use super::{ReadSecret, ServerSettings, SettingProblem, Settings, check, managed, postgres_urls};
+use crate::one_host::OneHost;
 use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, lay};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -122,6 +123,9 @@ impl Source {
         trim(&mut settings);
         postgres_urls::complete(&mut settings);
         settings.certificates.is_set = sources.is_set("certificates.warn");
+        if let Some(host) = OneHost::of(&settings) {
+            use_defaults_of(&host, &mut settings.server, &sources);
+        }
         let listen_is_given = overrides.iter().any(|over| over.key == "server.listen");
         let port = self.environment.iter().find(|(name, _)| name == "PORT");
         if let Some((_, port)) = port.filter(|_| !listen_is_given) {
@@ -137,6 +141,16 @@ impl Source {
         broken.retain(|problem| unread.iter().all(|other| other.key != problem.key));
         problems.extend(unread.into_iter().chain(broken).map(LoadError::from));
         Ok(Loaded { settings, sources, problems })
+    }
+}
+
+/// People and other hosts reach an installation on one host without a reverse proxy.
+fn use_defaults_of(host: &OneHost, server: &mut ServerSettings, sources: &Sources) {
+    if !sources.is_set("server.listen") {
+        "0.0.0.0:4000".clone_into(&mut server.listen);
+    }
+    if let Some(url) = host.public_url().filter(|_| !sources.is_set("server.public_url")) {
+        server.public_url = url;
     }
 }
 

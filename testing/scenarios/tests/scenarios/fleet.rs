@@ -10,6 +10,11 @@ fn link_works_without_udp() -> Result<()> {
 }
 
 #[test]
+fn one_host_gets_its_agent_and_a_line_for_more() -> Result<()> {
+    run_module(&["harness.fleet", "one_host"])
+}
+
+#[test]
 fn traces_name_the_last_router() -> Result<()> {
     run_module(&["harness.fleet", "paths"])
 }

@@ -11,6 +11,7 @@ mod recognise;
 mod refresh;
 mod register;
 mod reset;
+mod setup;
 
 pub(super) use factor::{Code, count_code, require as require_code};
 pub(super) use oidc::begin_journey;

@@ -1,11 +1,12 @@
 //! `POST /auth/register`: the first user to register becomes the owner.
 
+use super::setup;
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
 use crate::{Api, Problem, Timestamp};
 use axum::Json;
 use axum::extract::State;
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::{Role, email};
 use hyperverge_control_services::auth::password;
@@ -29,15 +30,17 @@ pub(super) struct Registered {
 /// Registers the owner of a new installation. After that, registration is closed.
 #[utoipa::path(post, path = "/auth/register", tag = "auth", security(()),
     request_body = types::Credentials,
-    responses((status = 201, body = Registered), (status = 403, description = "Registration is closed")))]
+    responses((status = 201, body = Registered), (status = 403, description = "Registration is closed, or the setup code is wrong")))]
 pub(super) async fn register(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
+    headers: HeaderMap,
     body: JsonBody,
 ) -> Result<(StatusCode, Json<Registered>), Problem> {
     let credentials: types::Credentials = body.read()?;
     let email = judge(&credentials)?;
     require_open(&api).await?;
+    setup::require_code(&api, credentials.setup_code.as_deref())?;
     let origin = Origin { account: email, network, is_known: false };
     api.throttle
         .attempt(&origin, hyperverge_control_base::clock::monotonic())
@@ -45,6 +48,7 @@ pub(super) async fn register(
     let password_hash = api.passwords.hash(credentials.password).await?;
     let owner = become_owner(&api, &origin.account, &password_hash).await?;
     api.throttle.succeeded(&origin);
+    setup::keep_address(&api, &headers);
     info!(user = %owner.id, "the first owner registered");
     let registered = Registered {
         id: owner.id,

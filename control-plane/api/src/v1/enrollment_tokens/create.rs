@@ -1,23 +1,22 @@
 //! `POST /enrollment-tokens`.
 
+use super::issue::{TokenTerms, issue};
 use crate::caller::Admin;
 use crate::create::{Begun, Create, CreateRequest};
 use crate::input::JsonBody;
+use crate::install::Installer;
 use crate::limits;
 use crate::v1::people::Grantor;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
-use hyperverge_control_base::keys::TokenKeys;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::regions::{self, Region};
-use hyperverge_control_store::tokens::{self, NewToken};
+use hyperverge_control_store::tokens;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
-use hyperverge_protocol::token::{EnrollmentToken, SECRET_BYTES, secret_hash};
-use rand::RngExt;
 use std::time::Duration;
 use uuid::Uuid;
 
@@ -35,7 +34,8 @@ pub(super) async fn create(
     let life = wanted.value.expires_in.map_or(limits::ENROLLMENT_TOKEN_DEFAULT, |span| span.0);
     let broken = judge(&wanted.value, life);
     let wanted = wanted.judge(broken).map_err(Problem::invalid)?;
-    let life_ms = i64::try_from(life.as_millis()).unwrap_or(i64::MAX);
+    let settings = api.shared.settings();
+    let installer = Installer::of(&api).await;
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
@@ -46,29 +46,18 @@ pub(super) async fn create(
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
     }
     let region = region(tx, caller.organisation, &wanted, now).await?;
-    let secret: [u8; SECRET_BYTES] = hyperverge_control_base::clock::rng().random();
-    let keys = api.shared.keys.for_token();
-    let made = types::CreatedEnrollmentToken {
-        id: hyperverge_control_base::clock::new_id(),
-        token: text(&api, &keys, &region.name, &secret),
-        region: region.name,
-        created_at: Timestamp(now),
-        expires_at: Timestamp(now + life_ms),
-        uses: wanted.uses.unwrap_or(1),
-        ephemeral: wanted.ephemeral.unwrap_or_default(),
-    };
-    let token = NewToken {
-        id: made.id,
-        secret_hash: secret_hash(&secret).to_vec(),
-        region_id: region.id,
+    let terms = TokenTerms {
+        organisation: caller.organisation,
         created_by: caller.user,
-        created_at: now,
-        expires_at: made.expires_at.0,
-        uses: made.uses,
-        is_ephemeral: made.ephemeral,
-        trusted_keys: keys.fingerprints,
+        region,
+        life,
+        uses: wanted.uses.unwrap_or(1),
+        is_ephemeral: wanted.ephemeral.unwrap_or_default(),
+        addresses: settings.advertised(),
+        url: Some(settings.server.public_url.clone()),
     };
-    tokens::insert(tx, caller.organisation, token).await?;
+    let mut made = issue(tx, &api.shared.keys, terms, now).await?;
+    (made.install_line, made.install_note) = (installer.line(&made.token), installer.note());
     create.finish(&api, &made).await
 }
 
@@ -115,14 +104,4 @@ async fn region(
         regions::set_private(tx, organisation, region.id, true, now).await?;
     }
     Ok(region)
-}
-
-fn text(api: &Api, keys: &TokenKeys, region: &str, secret: &[u8; SECRET_BYTES]) -> String {
-    let link_keys = keys.link.iter().map(hex::encode).collect();
-    let assignment_key = hex::encode(keys.assignment);
-    let settings = api.shared.settings();
-    let addresses = settings.advertised();
-    EnrollmentToken::new(addresses, link_keys, assignment_key, region.to_owned(), secret)
-        .with_url(&settings.server.public_url)
-        .to_text()
 }

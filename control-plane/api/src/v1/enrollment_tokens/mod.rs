@@ -2,7 +2,11 @@
 
 mod create;
 mod delete;
+mod issue;
 mod list;
+mod own_agent;
+
+pub use own_agent::own_agent_token;
 
 use crate::Api;
 use utoipa_axum::router::OpenApiRouter;

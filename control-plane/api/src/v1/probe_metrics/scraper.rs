@@ -68,5 +68,5 @@ fn basic(parts: &Parts) -> Option<Credentials> {
     let text = STANDARD.decode(text.trim()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
     let (email, password) = text.as_deref()?.split_once(':')?;
     let (email, password) = (email.to_owned(), password.to_owned());
-    Some(Credentials { email, password, cookie: false, code: None })
+    Some(Credentials { email, password, cookie: false, code: None, setup_code: None })
 }

@@ -11,6 +11,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::HeaderMap;
+use hyperverge_control_base::one_host::OneHost;
 use hyperverge_control_services::auth::oidc::{Journey, Provider};
 use hyperverge_control_store::organisations;
 use serde::Serialize;
@@ -27,6 +28,8 @@ pub(super) struct SignInMethods {
     passwords: bool,
     /// Whether nobody has registered yet.
     first_user: bool,
+    /// Whether that registration needs the `setup_code` which the installation has printed.
+    needs_setup_code: bool,
 }
 
 /// Returns the ways to sign in.
@@ -35,9 +38,11 @@ pub(super) struct SignInMethods {
 pub(super) async fn methods(State(api): State<Api>) -> Result<Json<SignInMethods>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let first_user = !organisations::is_installed(&mut tx).await?;
-    let oidc = &api.shared.settings().oidc;
+    let settings = api.shared.settings();
+    let needs_setup_code = first_user && OneHost::of(&settings).is_some();
+    let oidc = &settings.oidc;
     let provider = (!oidc.issuer.is_empty()).then(|| oidc.name.clone());
-    Ok(Json(SignInMethods { provider, passwords: oidc.passwords, first_user }))
+    Ok(Json(SignInMethods { provider, passwords: oidc.passwords, first_user, needs_setup_code }))
 }
 
 /// Sends the browser to the sign-in provider.

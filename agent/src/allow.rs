@@ -1,0 +1,91 @@
+//! `allow NETWORK…`: adds networks to `egress.allow` in the configuration file, and keeps the rest
+//! of its text.
+
+use crate::config::Egress;
+use anyhow::{Context, ensure};
+use serde::Deserialize;
+use std::path::Path;
+use toml::Spanned;
+
+#[derive(Deserialize)]
+struct File {
+    egress: Option<Section>,
+}
+
+#[derive(Deserialize)]
+struct Section {
+    allow: Option<Spanned<Vec<String>>>,
+}
+
+/// Each argument may have several networks, with commas between them.
+pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
+    let networks = arguments.iter().flat_map(|argument| argument.split(',')).map(str::trim);
+    let allow: Vec<String> = networks.filter(|it| !it.is_empty()).map(str::to_owned).collect();
+    Egress { allow: allow.clone(), ..Egress::default() }.policy()?;
+    let place = path.display();
+    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {place}"))?;
+    let changed = allow.iter().try_fold(text, |text, network| with_network(text, network));
+    let changed = changed.with_context(|| format!("edit `[egress] allow` in {place} by hand"))?;
+    // Written in place, the file keeps its owner and its mode.
+    std::fs::write(path, changed).with_context(|| format!("cannot write {place}; are you root?"))
+}
+
+fn allowed(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> {
+    // The parser's whole message quotes the line, which may have a password.
+    let file: File = toml::from_str(text).map_err(|it| anyhow::anyhow!("{}", it.message()))?;
+    Ok(file.egress.and_then(|section| section.allow))
+}
+
+fn with_network(mut text: String, network: &str) -> anyhow::Result<String> {
+    let has_it = |list: &Spanned<Vec<String>>| list.get_ref().iter().any(|it| it.trim() == network);
+    let (entry, line) = (format!("\"{network}\""), format!("allow = [\"{network}\"]"));
+    match allowed(&text)? {
+        Some(list) if has_it(&list) => {}
+        Some(list) if list.get_ref().is_empty() => text.insert_str(list.span().start + 1, &entry),
+        Some(list) => text.insert_str(list.span().start + 1, &format!("{entry}, ")),
+        None if text.contains("\n#allow = []") => text = text.replacen("#allow = []", &line, 1),
+        None if text.contains("[egress]\n") => {
+            text = text.replacen("[egress]\n", &format!("[egress]\n{line}\n"), 1);
+        }
+        None => text.push_str(&format!("\n[egress]\n{line}\n")),
+    }
+    ensure!(allowed(&text)?.as_ref().is_some_and(has_it), "the file has an unusual layout");
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn after(text: &str, arguments: &[&str]) -> (anyhow::Result<()>, String) {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text).unwrap();
+        let arguments: Vec<String> = arguments.iter().map(ToString::to_string).collect();
+        (allow(file.path(), &arguments), std::fs::read_to_string(&file).unwrap())
+    }
+
+    #[test]
+    fn allow_changes_one_line() {
+        let packaged = include_str!("../../packaging/config/agent.toml");
+        let both = r#"allow = ["fd00::/8", "10.0.0.0/8"]"#;
+        for (before, expected) in [
+            (packaged, packaged.replace("#allow = []", both)),
+            ("", format!("\n[egress]\n{both}\n")),
+            ("[egress]\ntrace = false\n", format!("[egress]\n{both}\ntrace = false\n")),
+            ("egress.allow = [] # none\n", format!("egress.{both} # none\n")),
+        ] {
+            let (result, text) = after(before, &["10.0.0.0/8, fd00::/8", "10.0.0.0/8"]);
+            result.unwrap();
+            assert_eq!(text, expected);
+        }
+    }
+
+    #[test]
+    fn refusal_leaves_the_file_unchanged() {
+        for (before, network) in [("", "db.internal"), ("", "\"]"), ("not TOML", "10.0.0.1")] {
+            let (result, text) = after(before, &["10.0.0.2", network]);
+            assert!(result.is_err(), "{network}");
+            assert_eq!(text, before);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! `hyperverge one-host`: runs a control plane and its own agent, as the image `hyperverge` does.
+//!
+//! The control plane writes the address for the first registration and the agent's token into the
+//! folder `one-host`. On a host with packages, systemd does this work instead.
+
+mod agent;
+
+use crate::fleet::Binaries;
+use crate::print;
+use agent::OwnAgent;
+use anyhow::{Context, Result, ensure};
+use rustix::process::{Pid, Signal, kill_process};
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::process::{Child, Command};
+use tokio::signal::unix::{SignalKind, signal};
+
+/// How often the folder and the agent are looked at.
+const LOOK: Duration = Duration::from_millis(250);
+
+/// Options of `hyperverge one-host`.
+#[derive(Debug, clap::Args)]
+pub struct Options {
+    /// The folder for the data of both programs.
+    #[arg(long, value_name = "FOLDER", default_value = "/var/lib/hyperverge")]
+    data: PathBuf,
+    /// The control plane's configuration file.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// The agent's configuration file. HYPERVERGE_AGENT_EGRESS__ALLOW and its like override it.
+    #[arg(long, value_name = "FILE")]
+    agent_config: Option<PathBuf>,
+    /// The address to print for the first registration. By default that of this host.
+    #[arg(long, value_name = "URL")]
+    first_url: Option<url::Url>,
+}
+
+/// Runs until a signal, or until the control plane ends.
+pub async fn run(options: Options) -> Result<()> {
+    let programs = Binaries::beside_this_program()?;
+    let data = std::path::absolute(&options.data)?;
+    let folder = data.join("one-host");
+    let made = DirBuilder::new().recursive(true).mode(0o700).create(&folder);
+    made.with_context(|| format!("making {}", folder.display()))?;
+    // The control plane writes it again once it listens, perhaps with another port.
+    std::fs::remove_file(folder.join("address")).ok();
+    let url_file = folder.join("public-url");
+    if let Some(url) = options.first_url.filter(|_| !folder.join("complete").exists()) {
+        std::fs::write(&url_file, url.as_str()).with_context(|| url_file.display().to_string())?;
+    }
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut hangup = signal(SignalKind::hangup())?;
+    let mut control_plane = start(&programs.control_plane, &data, options.config.as_deref())?;
+    let mut agent = OwnAgent::new(programs.agent, &data, options.agent_config);
+    let mut is_printed = false;
+    loop {
+        let looking = async {
+            is_printed = is_printed || print_address(&folder);
+            agent.keep_running().await;
+            tokio::time::sleep(LOOK).await;
+        };
+        tokio::select! {
+            _ = terminate.recv() => break,
+            _ = interrupt.recv() => break,
+            _ = control_plane.wait() => break,
+            _ = hangup.recv() => send(&control_plane, Signal::HUP),
+            () = looking => {}
+        }
+    }
+    agent.stop().await;
+    send(&control_plane, Signal::TERM);
+    let status = control_plane.wait().await?;
+    ensure!(status.success(), "the control plane ended with {status}");
+    Ok(())
+}
+
+fn start(program: &Path, data: &Path, config: Option<&Path>) -> Result<Child> {
+    let mut command = Command::new(program);
+    command.arg("serve").stdin(Stdio::null()).process_group(0).kill_on_drop(true);
+    if let Some(config) = config {
+        command.arg("--config").arg(config);
+    }
+    // The default needs no setting, and so leaves the choice of a database to the configuration.
+    if data != Path::new("/var/lib/hyperverge") {
+        let database = data.join("control-plane.db");
+        command.arg("--set").arg(format!("database.url=sqlite://{}", database.display()));
+    }
+    command.spawn().with_context(|| format!("starting {}", program.display()))
+}
+
+fn print_address(folder: &Path) -> bool {
+    let Ok(address) = std::fs::read_to_string(folder.join("address")) else { return false };
+    let lines = ["", "HyperVerge runs. Open this address to register:", "", address.trim(), ""];
+    lines.into_iter().for_each(print::line);
+    true
+}
+
+/// Does nothing if the child has ended.
+fn send(child: &Child, signal: Signal) {
+    if let Some(id) = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?)) {
+        kill_process(id, signal).ok();
+    }
+}

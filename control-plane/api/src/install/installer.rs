@@ -1,0 +1,74 @@
+//! Writes the installation script, and the line that downloads, checks and runs it.
+
+use super::SCRIPT_PATH;
+use super::packages::Package;
+use crate::Api;
+use sha2::{Digest, Sha256};
+use url::{Host, Url};
+
+const SCRIPT: &str = include_str!("agent.sh");
+
+/// How a new host gets the agent from this control plane.
+#[derive(Debug)]
+pub(crate) struct Installer {
+    url: String,
+    folder: String,
+    packages: Vec<Package>,
+}
+
+impl Installer {
+    pub(crate) async fn of(api: &Api) -> Self {
+        let settings = api.shared.settings();
+        let folder = settings.server.agent_packages.clone();
+        let packages = api.agent_packages.list(&folder).await;
+        Self { url: settings.server.public_url.trim_end_matches('/').to_owned(), folder, packages }
+    }
+
+    pub(super) fn script(&self) -> String {
+        let sums = self.packages.iter().map(|it| format!("{}  {}", it.sha256, it.name));
+        let sums = sums.collect::<Vec<_>>().join("\n");
+        let values = format!("\nurl={}\npackages={}\n", quoted(&self.url), quoted(&sums));
+        SCRIPT.replacen("\nurl=''\npackages=''\n", &values, 1)
+    }
+
+    /// `echo` is part of the shell, so the token shows in no list of processes and no log of sudo.
+    /// The line has no `: ` or ` #`, which would change its meaning in the YAML of cloud-init.
+    pub(crate) fn line(&self, token: &str) -> Option<String> {
+        let url = quoted(&format!("{}{SCRIPT_PATH}", self.url));
+        let sum = hex::encode(Sha256::digest(self.script()));
+        let line = format!(
+            "f=$(mktemp) && curl -fsSgo \"$f\" {url} && echo \"{sum}  $f\" | sha256sum -c --quiet \
+             && echo {token} | sh \"$f\""
+        );
+        (!self.packages.is_empty()).then_some(line)
+    }
+
+    pub(crate) fn note(&self) -> Option<String> {
+        let Self { url, folder, packages } = self;
+        if packages.is_empty() {
+            return Some(format!(
+                "There is no line to paste, because the control plane has no package of the agent in \
+                 {folder} (`server.agent_packages`)."
+            ));
+        }
+        is_loopback(url).then(|| {
+            format!(
+                "Other hosts cannot reach {url}. Set `server.public_url` to an address that they \
+                 can reach, and create the line again."
+            )
+        })
+    }
+}
+
+fn quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+fn is_loopback(url: &str) -> bool {
+    Url::parse(url).is_ok_and(|url| match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    })
+}

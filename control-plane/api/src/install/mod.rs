@@ -1,0 +1,48 @@
+//! Serves what a new host needs: the installation script and the agent's packages.
+//!
+//! Neither is secret. The pasted line has the checksum of the script, and the script has those of
+//! the packages. So a download may use plain HTTP or a proxy.
+
+mod installer;
+mod packages;
+
+pub(crate) use installer::Installer;
+pub(crate) use packages::PackageFolder;
+
+use crate::{Api, Problem};
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use bytes::BytesMut;
+use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE};
+use tokio::fs::File;
+use tokio::io::AsyncReadExt;
+
+const SCRIPT_PATH: &str = "/install/agent.sh";
+const CHUNK_BYTES: usize = 64 * 1024;
+
+pub(crate) fn router() -> Router<Api> {
+    Router::new().route(SCRIPT_PATH, get(script)).route("/install/{file}", get(package))
+}
+
+async fn script(State(api): State<Api>) -> Response {
+    let headers = [(CONTENT_TYPE, "text/plain; charset=utf-8"), (CACHE_CONTROL, "no-store")];
+    (headers, Installer::of(&api).await.script()).into_response()
+}
+
+async fn package(State(api): State<Api>, Path(name): Path<String>) -> Result<Response, Problem> {
+    let packages = api.agent_packages.list(&api.shared.settings().server.agent_packages).await;
+    let package = packages.into_iter().find(|package| package.name == name);
+    let package = package.ok_or_else(|| Problem::not_found("package"))?;
+    let file = File::open(&package.path).await.map_err(Problem::internal)?;
+    let chunks = futures_util::stream::try_unfold(file, |mut file| async move {
+        let mut chunk = BytesMut::with_capacity(CHUNK_BYTES);
+        let count = file.read_buf(&mut chunk).await?;
+        Ok::<_, std::io::Error>((count > 0).then(|| (chunk.freeze(), file)))
+    });
+    let headers = [(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")];
+    let length = [(CONTENT_LENGTH, package.bytes.to_string())];
+    Ok((headers, length, Body::from_stream(chunks)).into_response())
+}

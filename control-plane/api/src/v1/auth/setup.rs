@@ -1,0 +1,34 @@
+//! The first registration at an installation on one host.
+
+use crate::{Api, Problem};
+use http::HeaderMap;
+use http::header::ORIGIN;
+use hyperverge_control_base::one_host::OneHost;
+use hyperverge_control_base::settings::{Settings, origin};
+use hyperverge_logging::warn;
+
+/// Strangers can reach such an installation, so only somebody with its code may become the owner.
+pub(super) fn require_code(api: &Api, typed: Option<&str>) -> Result<(), Problem> {
+    match OneHost::of(&api.shared.settings()) {
+        Some(host) if !typed.is_some_and(|typed| host.is_code(typed)) => Err(Problem::forbidden(
+            "the setup code is missing or wrong; open the whole address that the installation \
+                 printed, which is also in the file one-host/address of its data folder",
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Makes the address in the owner's browser the default of `public_url`. Behind NAT or in a
+/// container, the host does not know that address.
+pub(super) fn keep_address(api: &Api, headers: &HeaderMap) {
+    let settings = api.shared.settings();
+    let host = OneHost::of(&settings).filter(|_| settings.server.is_url_guessed);
+    let url = headers.get(ORIGIN).and_then(|value| origin(value.to_str().ok()?).ok());
+    let Some((host, url)) = host.zip(url) else { return };
+    if let Err(error) = host.keep_public_url(&url) {
+        warn!(%error, "the owner's address is lost at the next start; set server.public_url");
+    }
+    let mut settings = Settings::clone(&settings);
+    settings.server.public_url = url;
+    api.shared.change_settings(settings);
+}

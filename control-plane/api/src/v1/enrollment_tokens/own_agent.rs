@@ -1,0 +1,39 @@
+//! The token for the agent of an installation on one host.
+
+use super::issue::{TokenTerms, issue};
+use crate::limits::OWN_AGENT_TOKEN;
+use hyperverge_control_base::clock;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::{StoreError, organisations, regions};
+
+const REGION: &str = "local";
+
+/// A token for the region `local` of the first organisation. `None` while nobody has registered.
+pub async fn own_agent_token(shared: &Shared) -> Result<Option<String>, StoreError> {
+    let owner = organisations::first_owner(&mut shared.store.read().await?).await?;
+    let Some((organisation, created_by)) = owner else { return Ok(None) };
+    let mut tx = shared.store.begin().await?;
+    let now = tx.now().await?;
+    let region = regions::ensure(&mut tx, organisation, clock::new_id(), REGION, now).await?;
+    let Some(region) = region else { return Ok(None) };
+    // Loopback also works where the public address does not lead back to this host.
+    let listen = shared.settings().link.listen.clone();
+    let address = match listen.rsplit_once(':') {
+        Some(("0.0.0.0", port)) => format!("127.0.0.1:{port}"),
+        Some(("[::]", port)) => format!("[::1]:{port}"),
+        _ => listen.clone(),
+    };
+    let terms = TokenTerms {
+        organisation,
+        created_by,
+        region,
+        life: OWN_AGENT_TOKEN,
+        uses: 1,
+        is_ephemeral: false,
+        addresses: vec![address],
+        url: None,
+    };
+    let made = issue(&mut tx, &shared.keys, terms, now).await?;
+    tx.commit().await?;
+    Ok(Some(made.token))
+}

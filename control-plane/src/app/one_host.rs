@@ -1,0 +1,40 @@
+//! Sets up an installation on one host: invites the owner, and then gives the host's agent a token.
+
+use crate::limits::OWNER_LOOK;
+use anyhow::Context;
+use hyperverge_control_api::own_agent_token;
+use hyperverge_control_base::one_host::OneHost;
+use hyperverge_control_base::telemetry::chain;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::organisations;
+use hyperverge_logging::{error, info};
+use std::sync::Arc;
+use tokio_util::sync::CancellationToken;
+
+pub(super) async fn invite_owner(shared: &Shared, host: &OneHost) -> anyhow::Result<()> {
+    if !organisations::is_installed(&mut shared.store.read().await?).await? {
+        let file = host.address_file().display().to_string();
+        host.invite_owner(&shared.settings().server.public_url).context(file.clone())?;
+        info!(file, "to register as the owner, open the address in this file");
+    }
+    Ok(())
+}
+
+/// It asks the database, because `organisation create` can also make the owner.
+pub(super) async fn enrol_agent(shared: Arc<Shared>, host: OneHost, stop: CancellationToken) {
+    let enrolling = async {
+        while !host.is_complete() {
+            match own_agent_token(&shared).await {
+                Ok(Some(token)) => return host.complete(&token),
+                Ok(None) => {}
+                Err(error) => error!(error = chain(&error), "this host's agent has no token yet"),
+            }
+            tokio::time::sleep(OWNER_LOOK).await;
+        }
+        Ok(())
+    };
+    if let Some(Err(error)) = stop.run_until_cancelled(enrolling).await {
+        error!(%error, "the token for this host's agent cannot be written; a restart tries again");
+    }
+    stop.cancelled().await;
+}
