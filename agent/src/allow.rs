@@ -21,13 +21,15 @@ struct Section {
 pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let networks = arguments.iter().flat_map(|argument| argument.split(',')).map(str::trim);
     let allow: Vec<String> = networks.filter(|it| !it.is_empty()).map(str::to_owned).collect();
+    ensure!(!allow.is_empty(), "name an address or a network, such as 10.0.0.0/8");
     Egress { allow: allow.clone(), ..Egress::default() }.policy()?;
     let place = path.display();
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {place}"))?;
+    let cannot = || format!("cannot edit {place}, which usually needs root");
+    let text = std::fs::read_to_string(path).with_context(cannot)?;
     let changed = allow.iter().try_fold(text, |text, network| with_network(text, network));
     let changed = changed.with_context(|| format!("edit `[egress] allow` in {place} by hand"))?;
     // Written in place, the file keeps its owner and its mode.
-    std::fs::write(path, changed).with_context(|| format!("cannot write {place}; are you root?"))
+    std::fs::write(path, changed).with_context(cannot)
 }
 
 fn allowed(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> {
@@ -82,6 +84,7 @@ mod tests {
 
     #[test]
     fn refusal_leaves_the_file_unchanged() {
+        assert!(after("", &[""]).0.is_err());
         for (before, network) in [("", "db.internal"), ("", "\"]"), ("not TOML", "10.0.0.1")] {
             let (result, text) = after(before, &["10.0.0.2", network]);
             assert!(result.is_err(), "{network}");

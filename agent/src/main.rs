@@ -84,7 +84,7 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
         }),
         Command::Allow { networks } => {
             allow::allow(&arguments.config.unwrap_or_else(|| DEFAULT_FILE.into()), &networks)?;
-            say("allowed; restart the agent to apply it");
+            say("allowed from the next start on: systemctl restart hyperverge-agent");
             Ok(ExitCode::SUCCESS)
         }
         Command::Enroll { token, once } => {

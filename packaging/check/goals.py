@@ -30,7 +30,7 @@ def check_sizes() -> None:
         if package.suffix == ".deb":
             with tempfile.TemporaryDirectory() as folder:
                 run_here("dpkg-deb", "--extract", package, folder)
-                size = sum(program.stat().st_size for program in pathlib.Path(folder, "usr/bin").iterdir())
+                size = sum(program.stat().st_size for program in pathlib.Path(folder).glob("usr/bin/*"))
             require(f"the program in {package.name}", size / 1e6, "MB", AGENT_PROGRAM_MB if is_agent else None)
 
 

@@ -45,14 +45,17 @@ def check_deb(api: Api, first: Host) -> None:
     line = new_line(api, "second")
     with new_host("second") as host:
         host.shell("useradd operator -g users; echo 'operator ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/operator")
-        add_region(api, host, "second", f"{line} --allow 192.168.7.0/24", user="operator")
+        add_region(api, host, "second", f"{line} --allow 10.7.0.1 192.168.7.0/24", user="operator")
         config = host.shell("cat /etc/hyperverge/agent.toml")
-        require("only the argument allows a network", '\nallow = ["192.168.7.0/24"]\n' in config, config)
+        require("only the argument allows a network", '\nallow = ["192.168.7.0/24", "10.7.0.1"]\n' in config, config)
         require("no log has the token", not any("hvt1_" in one.shell("journalctl --no-pager") for one in (first, host)))
         state = "cat /etc/hyperverge/*; systemctl show --property MainPID hyperverge-agent"
         before = host.shell(state)
         output = host.shell(f"{new_line(api, 'other')} --allow 10.0.0.0/8")
-        require(f"a second line changes nothing: {output}", host.shell(state) == before)
+        require("a second line changes nothing", host.shell(state) == before and "allow 10.0.0.0/8" in output, output)
+        for change, says in (("systemctl stop", "does not run"), ("apt-get remove --yes", "was removed")):
+            output = host.shell(f"{change} hyperverge-agent\n{line}", code=1)
+            require(f"the line fails after `{change}`", says in output, output)
     with new_host("third") as host:
         refuse(host, "a used token", line, "is used up")
         good = new_line(api, "third")

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the HyperVerge agent, enrols it, starts it, and waits until it is online.
 #
-#   echo TOKEN | sh agent.sh [--allow NETWORK]...
+#   echo TOKEN | sh agent.sh [--allow NETWORK...]
 #
 # --allow lets checks reach a private address or network, such as 10.0.0.0/8.
 # On a host that is enrolled, it changes nothing. If the enrolment fails, it removes what it has installed.
@@ -33,7 +33,8 @@ read_arguments() {
         case $1 in
             --allow=?*) networks="$networks ${1#*=}" ;;
             --allow) [ -n "${2:-}" ] || fail "--allow needs an address or a network, such as 10.0.0.0/8."; networks="$networks $2"; shift ;;
-            *) fail "Unknown argument: $1. The only option is --allow NETWORK." ;;
+            -*) fail "Unknown argument: $1. The only option is --allow NETWORK." ;;
+            *) [ -n "$networks" ] || fail "Unknown argument: $1. To allow a network, put --allow before it."; networks="$networks $1" ;;
         esac
         shift
     done
@@ -127,12 +128,28 @@ wait_until_online() {
     done
 }
 
+# Succeeds only if the agent works.
+report_enrolled() {
+    echo "This host is enrolled already, so nothing was changed."
+    anew="To enrol it anew, stop hyperverge-agent, empty /var/lib/hyperverge-agent, and paste a new line."
+    [ -x /usr/bin/hyperverge-agent ] || fail "But the agent's package was removed. Install it again to keep this agent. $anew"
+    systemctl --quiet is-active hyperverge-agent ||
+        fail "But the agent does not run. \`sudo systemctl enable --now hyperverge-agent\` starts it."
+    (wait_until_online) ||
+        fail "If the control plane has a new address, give a new token to \`runuser -u hyperverge-agent -- hyperverge-agent enroll\`, and restart the agent."
+    agent status
+    echo "$anew"
+    [ -z "$networks" ] || echo "To allow the networks, run: sudo hyperverge-agent allow$networks && sudo systemctl restart hyperverge-agent"
+}
+
 main() {
+    # The pasted line has put this script into a file of mktemp.
+    case $0 in */tmp.??????????) rm -f "$0" ;; esac
     read_arguments "$@"
     cd /
     as_root true || fail "Run this line as root, or as a user who may use sudo."
     if is_enrolled; then
-        echo "This host is enrolled already, so nothing was changed."
+        report_enrolled
         return
     fi
     [ -d /run/systemd/system ] || fail "This host does not run systemd. Run the agent's container instead."
