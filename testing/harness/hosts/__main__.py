@@ -77,6 +77,18 @@ def parts() -> None:
         require("an existing installation stays as it is", "Nothing was changed" in output and is_closed, output)
 
 
+def taken_port() -> None:
+    """A failed start says why, and a second installation prints the address."""
+    with new_host("taken") as host:
+        host.shell("systemd-run --unit other python3 -m http.server 4000; curl --retry 9 --retry-connrefused http://127.0.0.1:4000/")
+        command = without_build(blocks("README.md", "## Install it")[0])
+        output = host.shell(command)
+        require("a failed start names its cause", "Address already in use" in output and "check-config" in output, output)
+        host.shell("systemctl stop other")
+        output = host.shell(command.replace("install", "install --reinstall"))
+        require("a reinstallation prints the address", PRINTED.search(output), output)
+
+
 def container() -> None:
     # The README's names are also those of a real installation, which this would delete.
     taken = run("podman", "ps", "--all", "--format", "{{.Names}}").split() + run("podman", "volume", "ls", "--quiet").split()
@@ -98,7 +110,7 @@ def container() -> None:
         run("podman", "volume", "rm", "--force", "hyperverge")
 
 
-PARTS = {part.__name__: part for part in (quick_start, regions, parts, container)}
+PARTS = {part.__name__: part for part in (quick_start, regions, parts, taken_port, container)}
 
 make_image()
 try:
