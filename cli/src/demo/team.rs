@@ -7,7 +7,7 @@ use hyperverge_control_core::people::Role;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 
-pub(super) const OWNER: &str = "owner@example.com";
+pub(super) const OWNER: &str = "owner@demo.example";
 const EDITOR: &str = "developer@example.com";
 const INVITED: &str = "support@example.com";
 

@@ -18,7 +18,7 @@ const PAGES = {
   "/maintenance": ["Weekly database upgrade", "Recommendations move"],
   "/status-pages": ["/status/shop", "Requests fail", "customer@example.com"],
   "/secrets": ["SHOP_TOKEN"],
-  "/settings": ["owner@example.com"],
+  "/settings": ["owner@demo.example"],
   "/settings?part=organisation": ["resources"],
   "/settings?part=people": ["developer@example.com", "support@example.com"],
   "/settings?part=tokens": ["dashboard"],
