@@ -1,4 +1,4 @@
-# Builds and publishes the version of a tag. docs/releases.md has the steps.
+# Builds and publishes the version of a tag. docs/development/releases.md has the steps.
 name: Release
 
 on:

@@ -31,7 +31,7 @@ pub struct Arguments {
 enum Command {
     /// Run a scenario and print what happens.
     Run {
-        /// The scenario file. docs/simulation.md describes its format.
+        /// The scenario file. testing/simulator/README.md describes its format.
         scenario: PathBuf,
         /// Seed of the random numbers. The default is `seed` in the file, or 1.
         #[arg(long)]

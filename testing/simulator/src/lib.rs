@@ -17,7 +17,7 @@
 //! | [`report`] | what is printed |
 //! | [`generate`], [`campaign`] | scenarios made up by seeds, many at a time |
 //!
-//! `docs/simulation.md` is the manual.
+//! `testing/simulator/README.md` is the manual.
 
 pub mod agent;
 pub mod campaign;

@@ -5,7 +5,7 @@
 //! must be paged. The product and every other rule live through it with the same
 //! probe budget (`contenders`), and their pages are judged by the label ([`judge`]).
 //! Faults beyond [`CAMPAIGN`] are of the next seed, so that what is chance shows.
-//! `docs/benchmarks/rules.md` holds the table and explains its columns.
+//! `testing/simulator/RULES.md` holds the table and explains its columns.
 
 pub mod case;
 pub mod judge;

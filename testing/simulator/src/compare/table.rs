@@ -1,4 +1,4 @@
-//! Campaigns as Markdown, as `docs/benchmarks/rules.md` holds it.
+//! Campaigns as Markdown, as `testing/simulator/RULES.md` holds it.
 
 use super::kind::Kind;
 use super::summary::{Standing, Tally, share};

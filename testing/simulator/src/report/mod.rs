@@ -1,4 +1,4 @@
-//! What a run showed, as JSON and as a table. `docs/simulation.md` documents the
+//! What a run showed, as JSON and as a table. `testing/simulator/README.md` documents the
 //! shape; times are ms since the start.
 
 mod build;

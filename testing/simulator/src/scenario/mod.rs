@@ -1,4 +1,4 @@
-//! What a scenario file says: docs/simulation.md is written from this.
+//! What a scenario file says: testing/simulator/README.md is written from this.
 //!
 //! The shapes are what people write; [`read()`](read::read) turns a file into a [`Scenario`]
 //! or into every problem at once, each naming its field and its rule. What somebody wrote

@@ -129,7 +129,7 @@ fn the_seed_of_the_file_gives_way_to_the_argument() {
     assert_eq!(json(&["run", file.path(), "--json", "--seed", "6"])["seed"], 6);
 }
 
-/// Every key of an object with what it may hold: the words of docs/simulation.md.
+/// Every key of an object with what it may hold: the words of testing/simulator/README.md.
 fn shape(value: &Value, wanted: &str) {
     let object = value.as_object().unwrap_or_else(|| panic!("no object: {value}"));
     let wanted = wanted.split(',').filter_map(|field| field.trim().split_once(' '));

@@ -49,11 +49,11 @@ fn a_quorum_of_regions_is_believed_whatever_the_seed() {
     }
 }
 
-/// The last column of the table of faults in docs/simulation.md.
+/// The last column of the table of faults in testing/simulator/README.md.
 #[test]
 fn every_kind_of_fault_is_shown_where_the_manual_says() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let manual = std::fs::read_to_string(root.join("../../docs/simulation.md")).unwrap();
+    let manual = std::fs::read_to_string(root.join("README.md")).unwrap();
     let (_, faults) = manual.split_once("\n## Faults\n").expect("a chapter about faults");
     let (faults, _) = faults.split_once("\n## ").expect("a chapter after it");
     let words = |cell: &str| -> BTreeSet<String> {
