@@ -1,6 +1,7 @@
 import "@fontsource-variable/inter/wght.css";
 import "./styles/tokens.css";
 import "./styles/base.css";
+import "./styles/navigation.css";
 import "./styles/parts.css";
 import "./styles/pages.css";
 import "./styles/status-pages.css";
@@ -50,7 +51,7 @@ const NAVIGATION = [
   ["Monitors", "/", LayoutGrid],
   ["Incidents", "/incidents", TriangleAlert],
   ["Compare", "/compare", Columns3],
-  ["Objectives", "/objectives", Target],
+  ["SLOs", "/objectives", Target],
   ["Reports", "/reports", FileText],
   ["Regions", "/regions", Globe],
   ["Notifications", "/notifications", Bell],
@@ -97,7 +98,7 @@ function Navigation(): JSX.Element {
   const here = `/${path.value.split("/")[1]?.replace(/^(monitors|start)$/, "") ?? ""}`;
   const regions = live.value?.regions.length ?? 0;
   return (
-    <nav aria-label="Pages">
+    <nav class="navigation" aria-label="Pages">
       <a class="brand" href={href("/")}><Activity aria-hidden="true" /> HyperVerge</a>
       <button type="button" class="search" onClick={() => { finding.value = true; }}>
         <Search aria-hidden="true" /> <span>Find<i class="phone">, more</i></span> <kbd>Ctrl K</kbd>

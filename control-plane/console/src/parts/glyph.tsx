@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { type State, STATE } from "../words";
 
 const SHAPES: Record<State, JSX.Element> = {
-  up: <circle cx="6" cy="6" r="3.2" />,
+  up: <circle cx="6" cy="6" r="4.5" />,
   degraded: <path d="M6 1.2 11.4 11H.6z" />,
   down: (
     <>
