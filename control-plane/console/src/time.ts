@@ -62,6 +62,19 @@ const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_00
 export const milliseconds = (span: string): number =>
   [...span.matchAll(/(\d+)(ms|[smhd])/g)].reduce((sum, [, count, unit = "s"]) => sum + Number(count) * (UNIT_MS[unit] ?? 0), 0);
 
+/** A duration of the API in the units of `span`. It is a setting, so nothing is rounded: `90s` is `1 min 30 s`. */
+export function duration(text: string | null | undefined): string {
+  if (!text) return "";
+  let left = milliseconds(text);
+  const parts: string[] = [];
+  for (const [unit, size] of Object.entries(UNIT_MS).reverse()) {
+    if (left < (unit === "d" ? 2 * size : size)) continue;
+    parts.push(`${Math.floor(left / size)} ${unit === "m" ? "min" : unit}`);
+    left %= size;
+  }
+  return parts.join(" ") || "0 s";
+}
+
 /** Milliseconds with as many digits as tell something. */
 export function millis(ms: number | null | undefined): string {
   if (ms === null || ms === undefined) return "";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { BASE, WITHIN } from "./browser.mjs";
-import { list, press, type } from "./steps.mjs";
+import { list, press, pressAndAgree, type } from "./steps.mjs";
 
 /** Starts a server and returns its origin. `answer` returns the body for a request, or nothing for a 401. */
 export async function serve(answer) {
@@ -53,8 +53,7 @@ export async function saveMonitor(page, button = "Save") {
 
 export async function removeMonitor(page, { id }) {
   await page.goto(`${BASE}/ui/monitors/${id}`);
-  page.once("dialog", (dialog) => dialog.accept());
-  await press(page, "Delete");
+  await pressAndAgree(page, "Delete");
   await page.waitForURL(`${BASE}/ui/`);
   assert.ok((await list("/monitors")).every((monitor) => monitor.id !== id));
 }

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { json, text } from "node:stream/consumers";
 import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
+import { pressAndAgree } from "./steps.mjs";
 
 const REASON = "Orders <i>failed</i>";
 const day = (ahead) => new Date(Date.now() + ahead * 86_400_000).toISOString().slice(0, 10);
 const DAY = day(-2);
 
 const page = await open({ timezoneId: "Asia/Kolkata" });
-page.on("dialog", (dialog) => dialog.accept());
 const viewer = await openAs(page, "viewer");
 const { monitor, target } = await json(process.stdin);
 
@@ -84,24 +84,24 @@ await press("Schedules");
 await press("Add a schedule");
 await fill({ Name: "monthly", Recipients: "sla@example.com; billing@example.com" });
 await press("Create schedule");
-await press("Send now");
+await pressAndAgree(page, "Send now");
 await press("Edit");
 await field("Every").selectOption("week");
 await inspectBothSizes(page, "report-schedules");
 await press("Save");
 await see("Every week");
 await viewerOnlyReads("not sent, next attempt");
-await press("Delete");
+await pressAndAgree(page, "Delete");
 await see("No report is mailed.");
 
 await press("Corrections");
 await viewerOnlyReads(REASON);
 await inspectBothSizes(page, "corrections");
-await press("Delete");
+await pressAndAgree(page, "Delete");
 await see("There is no correction.");
 
 await page.getByRole("link", { name: "Objectives" }).click();
 const checkout = page.locator(".objective", { hasText: "checkout" });
-await press("Delete", checkout);
+await pressAndAgree(checkout, "Delete");
 await checkout.waitFor({ state: "detached" });
 await finish();

@@ -6,6 +6,7 @@ import { EventEmitter, once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
+import { pressAndAgree } from "./steps.mjs";
 import { createMonitor, fillMonitor, refusalOf, serve } from "./monitor-form.mjs";
 
 const FILE = join(process.env.SECRETS_DIR, "<b>hook");
@@ -130,10 +131,9 @@ async function changeAndDelete(page) {
   await save(other, shop);
   await other.getByText("It changed while you edited it.").waitFor(WITHIN);
   await other.close();
-  page.on("dialog", (dialog) => dialog.accept());
-  await press(line(page, "SHOP"), "Delete");
+  await pressAndAgree(line(page, "SHOP"), "Delete");
   await page.getByText("cannot be deleted: monitor shop").waitFor(WITHIN);
-  await press(line(page, "UNUSED"), "Delete");
+  await pressAndAgree(line(page, "UNUSED"), "Delete");
   await line(page, "UNUSED").waitFor({ state: "detached", ...WITHIN });
 }
 

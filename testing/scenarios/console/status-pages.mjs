@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { BASE, WITHIN, browser, finish, inspect, inspectBothSizes, open, openAs } from "./browser.mjs";
+import { pressAndAgree } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
 const PUBLIC = `${BASE}/status/store`;
@@ -241,11 +242,14 @@ async function replaceLogo(page) {
 }
 
 async function removeAll(page) {
-  page.on("dialog", (dialog) => dialog.accept());
-  for (const text of ["Card payments fail", "/status/store"]) await submit(page.locator("li", { hasText: text }), "Delete");
+  for (const text of ["Card payments fail", "/status/store"]) {
+    await pressAndAgree(page.locator("li", { hasText: text }), "Delete");
+    await page.locator("li", { hasText: text }).waitFor({ ...WITHIN, state: "detached" });
+  }
   await published("the status 404", (answer) => answer.status === 404);
   await page.goto(`${BASE}/ui/maintenance`);
-  await submit(page, "Remove");
+  await pressAndAgree(page, "Remove");
+  await page.getByRole("button", { name: "Remove", exact: true }).waitFor({ ...WITHIN, state: "detached" });
   assert.equal((await newest("maintenance-windows")).state, "expired");
 }
 

@@ -21,6 +21,12 @@ export const list = async (path) => (await call("GET", path)).items;
 
 export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
 
+/** Presses a button that asks first, and agrees with the button of the same name. */
+export async function pressAndAgree(within, name) {
+  await press(within, name);
+  await press((within.page?.() ?? within).getByRole("alertdialog"), name);
+}
+
 export async function type(within, label, text) {
   await within.getByLabel(label).clear();
   await within.getByLabel(label).pressSequentially(text);

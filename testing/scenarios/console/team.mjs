@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { gzipSync } from "node:zlib";
 import { BASE, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
-import { call, list, pick, press, type } from "./steps.mjs";
+import { call, list, pick, press, pressAndAgree, type } from "./steps.mjs";
 
 const received = [];
 const receiver = createServer((request, response) => {
@@ -14,8 +14,8 @@ await new Promise((listening) => receiver.listen(0, "127.0.0.1", listening));
 const RECEIVER = `http://127.0.0.1:${receiver.address().port}`;
 const line = (page, name) => page.locator("li.channel", { has: page.getByText(name, { exact: true }) });
 
-async function submit(form, button) {
-  await press(form, button);
+async function submit(form, button, act = press) {
+  await act(form, button);
   await form.waitFor({ state: "detached" });
 }
 
@@ -133,10 +133,10 @@ async function addAndRetireRegion(page) {
   await page.getByText("Change office").click();
   await press(page, "Show the commands");
   await page.getByText("1 open token").click();
-  await press(page, "Withdraw");
+  await pressAndAgree(page, "Withdraw");
   await page.getByText("1 open token").waitFor({ state: "detached" });
   await inspectBothSizes(page, "region-form");
-  await submit(page.locator("details", { hasText: "Change office" }), "Retire");
+  await submit(page.locator("details", { hasText: "Change office" }), "Retire", pressAndAgree);
 }
 
 async function changeMany(page) {
@@ -156,7 +156,7 @@ async function changeMany(page) {
   await submit(bar.locator("form"), "Change 2 monitors");
   const { regions, notify, labels = {} } = await call("GET", "/monitors/blog");
   assert.deepEqual([regions, notify, labels], [["eu-west"], ["managers", "on-call"], {}]);
-  await submit(bar, "Delete");
+  await submit(bar, "Delete", pressAndAgree);
   assert.deepEqual((await list("/monitors")).map(({ name }) => name), ["db"]);
 }
 
@@ -178,7 +178,6 @@ for (const [name, team] of [["shop", "web"], ["blog", "web"], ["db", "core"]]) {
   await call("POST", "/monitors", { name, kind: "http", target: process.env.TARGET, labels: { team } });
 }
 const page = await open();
-page.on("dialog", (dialog) => dialog.accept());
 await firstPageIsSmall(page);
 await page.getByRole("link", { name: "Notifications" }).click();
 await channelExamplesAreAccepted(page);
@@ -188,7 +187,7 @@ await createRoute(page);
 await changeRoute(page);
 await viewerSeesNoChange(page);
 await page.goto(`${BASE}/ui/notifications`);
-await submit(line(page, "payments"), "Delete");
+await submit(line(page, "payments"), "Delete", pressAndAgree);
 assert.deepEqual(await list("/routes"), []);
 await addAndRetireRegion(page);
 await changeMany(page);

@@ -4,6 +4,7 @@
 // Fails if a page logs an error, scrolls sideways or breaks a rule of accessibility.
 import { writeFileSync } from "node:fs";
 import { BASE, WITHIN, browser, finish, inspect, open } from "./browser.mjs";
+import { pressAndAgree } from "./steps.mjs";
 
 const { EMAIL, PASSWORD, TARGET, WEBHOOK, SECRET_FILE } = process.env;
 
@@ -94,10 +95,9 @@ async function invite(page) {
   await theirs.getByRole("button", { name: "Create my account" }).click();
   await theirs.getByRole("link", { name: "shop" }).waitFor(WITHIN);
   await page.reload();
-  page.once("dialog", (dialog) => dialog.accept());
   await page.locator("li", { hasText: "ann@example.com" }).getByRole("button", { name: "Access and removal" }).click();
   await page.getByText("1 session").waitFor(WITHIN);
-  await page.getByRole("button", { name: "Remove ann@example.com" }).click();
+  await pressAndAgree(page, "Remove ann@example.com");
   await theirs.getByText("Your session has ended").waitFor(WITHIN);
   await theirs.context().close();
 }

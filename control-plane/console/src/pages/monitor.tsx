@@ -7,6 +7,7 @@ import { may } from "../api/me";
 import { silence } from "../api/silence";
 import type { Monitor } from "../api/types";
 import { incidentState } from "../incident";
+import { ask } from "../parts/ask";
 import { Checks } from "../parts/checks";
 import { Action } from "../parts/form";
 import { Glyph, toState } from "../parts/glyph";
@@ -60,7 +61,7 @@ function Parts({ id }: { id: string }): JSX.Element {
   };
   const remove = async (): Promise<void> => {
     const references = await answer(api.GET("/monitors/{id}/references", byId(id)));
-    if (!window.confirm(deletionQuestion(monitor.name, references.items))) return;
+    if (!(await ask(deletionQuestion(monitor.name, references.items), { confirm: "Delete", danger: true }))) return;
     await api.DELETE("/monitors/{id}", byId(id));
     askNow();
     go("/");

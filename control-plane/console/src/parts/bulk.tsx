@@ -7,8 +7,10 @@ import { changeMonitors } from "../api/bulk";
 import { Refused, answer, api, byId } from "../api/client";
 import { silence } from "../api/silence";
 import type { BoardItem } from "../api/types";
+import { sentence } from "../errors";
 import { plural } from "../time";
 import { STATE } from "../words";
+import { ask } from "./ask";
 import { Action } from "./form";
 import { toState } from "./glyph";
 import { lazy } from "./lazy";
@@ -61,11 +63,11 @@ async function deletionQuestion(ids: string[]): Promise<string> {
 
 /** Stops at the first refusal. What is left stays chosen. */
 async function remove(ids: string[]): Promise<void> {
-  if (!window.confirm(await deletionQuestion(ids))) return;
+  if (!(await ask(await deletionQuestion(ids), { confirm: "Delete", danger: true }))) return;
   for (const [count, id] of ids.entries()) {
     await api.DELETE("/monitors/{id}", byId(id)).catch((error: Error) => {
       if (error instanceof Refused && error.status === 404) return;
-      throw new Error(`${plural(count, "monitor")} deleted. ${item(id)?.name}: ${error.message}`);
+      throw new Error(`${plural(count, "monitor")} deleted. ${item(id)?.name}: ${sentence(error)}`);
     });
   }
   chooseNone();

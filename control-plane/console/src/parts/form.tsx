@@ -4,6 +4,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { Refused } from "../api/client";
 import { may } from "../api/me";
 import type { Role } from "../api/types";
+import { problemSentence, ruleSentence, sentence } from "../errors";
+import { ask } from "./ask";
 import { reveal, useReveal } from "./reveal";
 
 const CHANGED_MEANWHILE = "It changed while you edited it. Cancel, and open the form again.";
@@ -12,7 +14,7 @@ const CHANGED_MEANWHILE = "It changed while you edited it. Cancel, and open the 
 export type Problems = Record<string, string>;
 
 export function problemsOf(error: unknown): Problems {
-  if (!(error instanceof Refused) || error.fields.length === 0) return { "": (error as Error).message };
+  if (!(error instanceof Refused) || error.fields.length === 0) return { "": sentence(error) };
   return Object.fromEntries(error.fields.map(({ field, rule }) => [field, rule]));
 }
 
@@ -42,7 +44,7 @@ export function Field({ label, name, problems = {}, also = [], hint, unit, child
         {children}
         {unit && <span class="unit">{unit}</span>}
       </span>
-      {broken !== undefined && <span class="rule" role="alert">{broken}</span>}
+      {broken !== undefined && <span class="rule" role="alert">{ruleSentence(label, broken)}</span>}
       {hint && broken === undefined && <span class="hint">{hint}</span>}
     </label>
   );
@@ -51,7 +53,7 @@ export function Field({ label, name, problems = {}, also = [], hint, unit, child
 /** What no field shows. */
 export function Rest({ problems, shown }: { problems: Problems; shown: string[] }): JSX.Element | null {
   const rest = Object.entries(problems).filter(([field]) => !shown.some((own) => own !== "" && isWithin(field, own)));
-  const text = rest.map(([field, rule]) => `${field} ${rule}`.trim()).join("; ");
+  const text = rest.map(([field, rule]) => problemSentence({ field, rule })).join(" ");
   const element = useReveal<HTMLParagraphElement>(text);
   return text ? <p ref={element} class="refusal" role="alert">{text}</p> : null;
 }
@@ -92,8 +94,10 @@ interface ActionProps {
   act: () => Promise<unknown>;
   children: ComponentChildren;
   class?: string;
-  /** Asked before it is done. */
+  /** Asked before it is done. The button that agrees has the text of this one. */
   sure?: string;
+  /** The question is not about a loss, so its button is not red. */
+  harmless?: boolean;
   disabled?: boolean;
   /** The key that presses it. */
   by?: string;
@@ -104,7 +108,7 @@ interface ActionProps {
 }
 
 /** A button that shows that it works, and why it did not. */
-export function Action({ act, children, class: kind, sure, disabled, by, type = "button", needs }: ActionProps): JSX.Element | null {
+export function Action({ act, children, class: kind, sure, harmless, disabled, by, type = "button", needs }: ActionProps): JSX.Element | null {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
   const button = useRef<HTMLButtonElement>(null);
@@ -113,13 +117,13 @@ export function Action({ act, children, class: kind, sure, disabled, by, type = 
   }, [error]);
   const press = async (): Promise<void> => {
     if (type === "submit" && button.current?.form?.checkValidity() === false) return reveal(button.current);
-    if (sure && !window.confirm(sure)) return;
+    if (sure && !(await ask(sure, { confirm: button.current?.textContent?.trim() || "Continue", danger: !harmless }))) return;
     setBusy(true);
     setError("");
     try {
       await act();
     } catch (refused) {
-      setError(Object.entries(problemsOf(refused)).map((pair) => pair.join(" ").trim()).join("; "));
+      setError(sentence(refused));
     } finally {
       setBusy(false);
       // Also when the same error comes a second time.

@@ -4,6 +4,7 @@ import { X } from "lucide-preact";
 import type { JSX } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Option, matching, named } from "../choices";
+import { ruleSentence } from "../errors";
 import { type Problems, ruleOf } from "./form";
 import { useReveal } from "./reveal";
 
@@ -60,7 +61,7 @@ export function Picker(props: ListProps): JSX.Element {
   const [{ text, problem, isOpen }, setTyped] = useState({ text: "", problem: "", isOpen: false });
   const offered = isOpen ? offers(props, text) : [];
   const refusal = ruleOf(problems, [name]);
-  const rule = problem || refusal;
+  const rule = problem || (refusal && ruleSentence(label, refusal));
   useLayoutEffect(() => {
     if (!input.current || !list.current) return undefined;
     const keys = new Combobox(input.current, list.current, { tabInsertsSuggestions: false, firstOptionSelectionMode: text.trim() ? "active" : "none" });

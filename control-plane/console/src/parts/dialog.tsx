@@ -1,0 +1,36 @@
+// A modal dialog. It is open while it is rendered, and the browser keeps the focus inside it.
+import { X } from "lucide-preact";
+import type { ComponentChildren, JSX } from "preact";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import "./dialog.css";
+
+interface DialogProps {
+  title: string;
+  /** Called for Esc and for the close button. The caller then stops rendering the dialog. */
+  close: () => void;
+  /** For a form with two columns. */
+  wide?: boolean;
+  /** A question that needs an answer. It has no close button. */
+  alert?: boolean;
+  children: ComponentChildren;
+}
+
+export function Dialog({ title, close, wide, alert, children }: DialogProps): JSX.Element {
+  const id = useId();
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const element = dialog.current;
+    element?.showModal();
+    // Closing returns the focus to the button that opened the dialog.
+    return () => element?.close();
+  }, []);
+  return (
+    // The page's own keys, such as "e" for edit, do nothing behind a dialog.
+    <dialog ref={dialog} class={wide ? "dialog broad" : "dialog"} role={alert ? "alertdialog" : undefined} aria-labelledby={id} aria-describedby={alert ? `${id}-body` : undefined}
+      onClose={close} onKeyDown={(event) => event.stopPropagation()}>
+      <h2 id={id}>{title}</h2>
+      <div id={`${id}-body`}>{children}</div>
+      {!alert && <button type="button" class="dialog-close" title="Close" onClick={close}><X aria-hidden="true" /></button>}
+    </dialog>
+  );
+}
