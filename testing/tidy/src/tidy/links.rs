@@ -1,30 +1,78 @@
-//! Links between the pages of the tree lead somewhere.
+//! Links between the pages of the tree lead to a file, and to a heading if they name one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
 
 use super::{Finding, Tree};
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    tree.with_extension("md")
-        .flat_map(|(path, text)| {
-            text.lines().zip(1..).flat_map(move |(line, number)| {
-                targets(line)
-                    .filter(move |target| {
-                        !target.is_empty() && !tree.exists(&resolve(path, target))
-                    })
-                    .map(move |target| {
-                        Finding::at(path, number, format!("the link to `{target}` leads nowhere"))
-                    })
-            })
-        })
-        .collect()
+    let anchors: BTreeMap<&str, BTreeSet<String>> =
+        tree.with_extension("md").map(|(path, text)| (path, anchors(text))).collect();
+    let mut findings = Vec::new();
+    for (page, text) in tree.with_extension("md") {
+        for (line, target) in targets(text) {
+            let (file, anchor) = target.split_once('#').unwrap_or((&target, ""));
+            let file = if file.is_empty() { page.to_owned() } else { resolve(page, file) };
+            let known = anchors.get(file.as_str());
+            let fault = if !file.is_empty() && !tree.exists(&file) {
+                "leads nowhere".to_owned()
+            } else if !anchor.is_empty() && known.is_some_and(|known| !known.contains(anchor)) {
+                format!("names no heading of {file}")
+            } else {
+                continue;
+            };
+            findings.push(Finding::at(page, line, format!("the link to `{target}` {fault}")));
+        }
+    }
+    findings
 }
 
-/// What stands in `](…)`, without anchors, and without links that leave the tree.
-fn targets(line: &str) -> impl Iterator<Item = &str> {
-    line.split("](")
-        .skip(1)
-        .filter_map(|rest| rest.split(')').next())
-        .filter(|target| !target.contains(':') && !target.starts_with('/'))
-        .map(|target| target.split('#').next().unwrap_or(target))
+fn parse(text: &str) -> Parser<'_> {
+    Parser::new_ext(text, Options::ENABLE_TABLES)
+}
+
+/// The line and the target of each link and picture that stays in the tree.
+fn targets(text: &str) -> impl Iterator<Item = (usize, String)> {
+    parse(text).into_offset_iter().filter_map(|(event, place)| match event {
+        Event::Start(
+            Tag::Link { link_type, dest_url, .. } | Tag::Image { link_type, dest_url, .. },
+        ) if link_type != LinkType::Email
+            && !dest_url.contains(':')
+            && !dest_url.starts_with('/') =>
+        {
+            Some((text[..place.start].matches('\n').count() + 1, dest_url.into_string()))
+        }
+        _ => None,
+    })
+}
+
+/// The anchors that GitHub gives to the headings. A repeated one gets `-1`, `-2` and so on.
+fn anchors(text: &str) -> BTreeSet<String> {
+    let mut anchors = BTreeSet::new();
+    let mut heading = String::new();
+    for event in parse(text) {
+        match event {
+            Event::Start(Tag::Heading { .. }) => heading.clear(),
+            Event::Text(words) | Event::Code(words) => heading.push_str(&words),
+            Event::End(TagEnd::Heading(_)) => {
+                let first = anchor(&heading);
+                let mut next = first.clone();
+                let mut repeats = 0;
+                while !anchors.insert(next) {
+                    repeats += 1;
+                    next = format!("{first}-{repeats}");
+                }
+            }
+            _ => {}
+        }
+    }
+    anchors
+}
+
+fn anchor(heading: &str) -> String {
+    let is_kept = |letter: &char| letter.is_alphanumeric() || matches!(letter, '-' | '_');
+    heading.to_lowercase().replace(' ', "-").chars().filter(is_kept).collect()
 }
 
 /// A target as seen from the page's folder, from the root.
@@ -47,19 +95,36 @@ fn resolve(page: &str, target: &str) -> String {
 mod tests {
     use super::*;
 
+    fn found(files: &[(&str, &str)]) -> Vec<String> {
+        let findings = check(&Tree::of(files)).into_iter();
+        findings.map(|found| format!("{}: {}", found.line, found.message)).collect()
+    }
+
     #[test]
     fn a_link_to_a_page_that_is_gone_is_found() {
-        let tree = Tree::of(&[
-            (
-                "README.md",
-                "[a](docs/a.md#top) [b](https://example.com) [c](docs/gone.md) [d](#below)\n",
-            ),
-            ("docs/a.md", "[up](../README.md) [out](../gone.md)\n"),
-        ]);
-        let found: Vec<String> = check(&tree).into_iter().map(|found| found.message).collect();
+        let readme = "[a](docs/a.md) [b](https://example.com)\n[c](docs/gone.md) `[d](code.md)`\n";
+        let page = "[up](../README.md) ![out](../gone.png)\n";
         assert_eq!(
-            found,
-            ["the link to `docs/gone.md` leads nowhere", "the link to `../gone.md` leads nowhere"]
+            found(&[("README.md", readme), ("docs/a.md", page)]),
+            [
+                "2: the link to `docs/gone.md` leads nowhere",
+                "1: the link to `../gone.png` leads nowhere"
+            ]
+        );
+    }
+
+    #[test]
+    fn a_link_to_a_heading_that_is_gone_is_found() {
+        let page = "# What's `public_url`, then?\n## Limits\n## Limits\n```sh\n# comment\n```\n";
+        let readme = "[a](a.md#whats-public_url-then) [b](a.md#limits-1) [c](a.rs#L1)\n\
+            [d](a.md#limits-2) [e](a.md#comment) [f](#limits)\n";
+        assert_eq!(
+            found(&[("README.md", readme), ("a.md", page), ("a.rs", "")]),
+            [
+                "2: the link to `a.md#limits-2` names no heading of a.md",
+                "2: the link to `a.md#comment` names no heading of a.md",
+                "2: the link to `#limits` names no heading of README.md"
+            ]
         );
     }
 }
