@@ -72,8 +72,9 @@ screenshots: ## the pictures of the README and the docs, from a running demo
 	scripts/screenshots
 
 .PHONY: notifications
-notifications: ## typical notifications as pages under docs/notifications
-	cargo run --locked --quiet --bin hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into docs/notifications
+notifications: ## typical notifications, as the simulator's test data and the manual's examples
+	cargo run --locked --quiet --bin hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into testing/simulator/tests/notifications
+	for page in docs/reference/notifications/*.md; do mv "testing/simulator/tests/notifications/$${page##*/}" "$$page" || exit; done
 
 .PHONY: audit
 audit: ## dependencies: bans, licences, sources, and advisories where their database can be had

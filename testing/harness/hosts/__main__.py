@@ -45,7 +45,7 @@ def register(printed: re.Match[str]) -> Api:
 def quick_start() -> None:
     with new_host("first") as host:
         install(host)
-        host.shell("set -x\n" + "".join(blocks("docs/quick-start.md")) + REFUSED_RELOAD)
+        host.shell("set -x\n" + "".join(blocks("docs/guides/quick-start.md")) + REFUSED_RELOAD)
         print("manual: the quick start leads to the first alert, its end and the clean-up", flush=True)
 
 

@@ -1,4 +1,5 @@
-//! The pages under docs/notifications/ are what the product sends today.
+//! The committed notifications are what the product sends today. The manual has three of them, in
+//! docs/reference/notifications/. The others are in tests/notifications/.
 
 use hyperverge_sim::command::load;
 use hyperverge_sim::notifications::page;
@@ -14,7 +15,12 @@ fn the_committed_pages_are_what_is_sent() {
     assert_eq!(scenarios.len(), 12);
     for scenario in scenarios {
         let name = scenario.file_stem().unwrap().to_str().unwrap();
-        let committed = here.join(format!("../../docs/notifications/{name}.md"));
+        let example = here.join(format!("../../docs/reference/notifications/{name}.md"));
+        let committed = if example.exists() {
+            example
+        } else {
+            here.join(format!("tests/notifications/{name}.md"))
+        };
         let committed = std::fs::read_to_string(&committed).unwrap();
         let sent = page(&load(&scenario).unwrap());
         let differs = committed.lines().zip(sent.lines()).find(|(then, now)| then != now);

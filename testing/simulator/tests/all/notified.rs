@@ -1,4 +1,4 @@
-//! The table "With a majority as quorum" of docs/incidents.md: who is notified of a failure, and when.
+//! The table "With a majority as quorum" of docs/concepts/incidents.md: who is notified, and when.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
