@@ -76,7 +76,7 @@ impl std::str::FromStr for NoticeKind {
 /// What the incident is about.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeSubject {
-    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret` or `latency`.
+    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret`, `latency` or `objective`.
     pub kind: String,
     pub id: String,
     pub name: String,

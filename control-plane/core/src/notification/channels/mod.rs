@@ -3,7 +3,7 @@
 //! To add a kind that sends by HTTP, write a file with its configuration, implement [`Channel`] for
 //! it, and add it to `channels!`. The API, storage, secrets, sending and metrics need no change.
 //! Write the OpenAPI document again (`hyperverge-control-plane openapi > docs/openapi.json`), and
-//! describe the kind in `docs/notifications.md`.
+//! describe the kind in `docs/reference/channels.md`.
 
 mod alertmanager;
 mod custom;
