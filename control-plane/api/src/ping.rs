@@ -9,9 +9,11 @@ use axum::routing::get;
 use http_body_util::BodyExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::heartbeat::{Report, redact_log};
-use hyperverge_control_services::evaluation::{LockedJob, evaluate_jobs, lock_job};
+use hyperverge_control_services::evaluation::add_report;
 use hyperverge_control_store::heartbeats::{self, JobReport};
+use hyperverge_control_store::job_spool::{JobSpool, SpooledReport};
 
+const ACCEPTED: &str = "OK\n";
 /// The rule for the end of the path.
 const ENDINGS: &str = "must be start, fail, log or an exit code";
 
@@ -43,7 +45,7 @@ async fn reported(
 
 type Answer = Result<&'static str, Problem>;
 
-/// Stores the report, and evaluates the job at once.
+/// Stores the report, and evaluates the job at once unless the report must wait on the disk.
 async fn take(
     State(api): State<Api>,
     key: &str,
@@ -52,24 +54,41 @@ async fn take(
 ) -> Answer {
     let log = end_of(body).await;
     // An unknown key must not make other writers wait.
-    let found = heartbeats::by_key(&mut api.shared.store.read().await?, key).await?;
-    let job @ (organisation, _) = found.ok_or_else(|| Problem::not_found("job"))?;
-    let log = redact_log(&log, key);
-    let mut tx = api.shared.store.begin().await?;
+    let mut read = api.shared.store.read().await?;
+    let found = heartbeats::by_key(&mut read, key).await?;
+    let job @ (organisation_id, monitor_id) = found.ok_or_else(|| Problem::not_found("job"))?;
+    let (at, log) = (read.now().await?, redact_log(&log, key));
+    drop(read);
+    let report = JobReport { id: clock::new_id(), at, kind, exit_code, log };
+    let spooled = |report| SpooledReport { organisation_id, monitor_id, report };
+    let mut tx = match api.shared.store.job_spool() {
+        None => api.shared.store.begin().await?,
+        Some(spool) if spool.has(monitor_id).await? => {
+            return defer(&api, &spool, spooled(report)).await;
+        }
+        Some(spool) => tokio::select! {
+            () = api.bulk_writes.block_others() => return defer(&api, &spool, spooled(report)).await,
+            tx = api.shared.store.begin() => tx?,
+        },
+    };
     let wait = api.shared.settings().correlator.group_wait_ms();
-    let LockedJob { locked, spec, mut reported, summary: mut turned } =
-        lock_job(&mut tx, job, wait).await?.ok_or_else(|| Problem::not_found("job"))?;
-    let now = tx.now().await?;
-    reported.take(&spec, kind, exit_code, now);
-    let report = JobReport { id: clock::new_id(), at: now, kind, exit_code, log };
-    heartbeats::add(&mut tx, job, &report, &reported).await?;
-    turned.add(evaluate_jobs(&mut tx, organisation, locked, wait, now).await?);
+    let summary = add_report(&mut tx, job, &report, wait).await?;
+    let summary = summary.ok_or_else(|| Problem::not_found("job"))?;
     tx.commit().await?;
-    turned.count(&api.shared.metrics);
-    if turned.intents > 0 {
+    summary.count(&api.shared.metrics);
+    if summary.intents > 0 {
         api.shared.wake.correlator.notify_one();
     }
-    Ok("OK\n")
+    Ok(ACCEPTED)
+}
+
+/// Leaves the report to the task `job_reports`.
+async fn defer(api: &Api, spool: &JobSpool, report: SpooledReport) -> Answer {
+    if !spool.add(report).await? {
+        return Err(Problem::unavailable("too many reports wait for the database; try again"));
+    }
+    api.shared.wake.job_reports.notify_one();
+    Ok(ACCEPTED)
 }
 
 /// The last bytes of the log, which usually have the error. A log that is too long is cut, and the

@@ -14,6 +14,7 @@ pub mod channels;
 pub mod compaction;
 pub mod confirmations;
 pub mod correlator;
+pub mod job_reports;
 pub mod keys;
 pub mod latency;
 pub mod limits;

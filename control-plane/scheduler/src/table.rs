@@ -3,9 +3,9 @@
 use crate::limits::{CONFIRMATION_POLL, KEYS_POLL, STATUS_PAGE_AGE, TRACE_POLL};
 use crate::task::{OnStop, Pause, Process, Rest, Task, Work};
 use crate::{
-    capacity, census, certificates, channels, compaction, confirmations, correlator, keys, latency,
-    liveness, objectives, planner, presence, record, report_mails, retention, secrets, traces,
-    trials, upkeep,
+    capacity, census, certificates, channels, compaction, confirmations, correlator, job_reports,
+    keys, latency, liveness, objectives, planner, presence, record, report_mails, retention,
+    secrets, traces, trials, upkeep,
 };
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_services::auth::oidc;
@@ -41,6 +41,9 @@ tasks! {
 
     PRESENCE = "presence" every seconds(2), rounds!(|it| presence::round(&it.shared, it.shared.run)),
         role: Some(Role::Api);
+    JOB_REPORTS = "job_reports" every seconds(5), rounds!(|it| job_reports::round(&it.shared)),
+        role: Some(Role::Api), signal: Some(|wake| &wake.job_reports),
+        is_needed: |it| it.shared.store.dialect() == Dialect::Sqlite;
     /// Renders public pages in advance, so that they stay available while the database is not.
     STATUS_PAGES = "status_pages" every STATUS_PAGE_AGE,
         rounds!(|it| it.shared.status_pages.refresh(&it.shared.store, &it.shared.settings().server)),

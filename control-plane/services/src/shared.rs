@@ -102,6 +102,8 @@ pub struct Wake {
     pub traces: Notify,
     /// Objectives or corrections changed.
     pub objectives: Notify,
+    /// The report of a job waits on the disk.
+    pub job_reports: Notify,
     /// A report waits to be mailed.
     pub report_mails: Notify,
     /// There are deliveries in the outbox.

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// One report of a job.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
 pub struct JobReport {
     pub id: Uuid,
     pub at: i64,
@@ -191,6 +191,17 @@ pub async fn add(
     let values = params![organisation_id, monitor_id, *id, *at, kind, *exit_code, log.clone()];
     tx.execute(ADD, values).await?;
     tx.execute(FORGET, params![organisation_id, monitor_id, JOB_REPORTS]).await.map(drop)
+}
+
+/// Whether this report is among those that are kept.
+pub async fn has_report(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+    id: Uuid,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT id FROM heartbeat_reports
+        WHERE organisation_id = $1 AND monitor_id = $2 AND id = $3";
+    Ok(tx.fetch_optional(SQL, params![organisation_id, monitor_id, id]).await?.is_some())
 }
 
 /// The stored reports, the newest first.

@@ -46,6 +46,7 @@ pub mod idempotency;
 pub mod identities;
 pub mod incidents;
 pub mod intents;
+pub mod job_spool;
 pub mod key_fingerprints;
 pub mod key_holders;
 pub mod known_addresses;

@@ -89,6 +89,8 @@ pub const COMPACTION_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 
 /// Reports of a job that are kept.
 pub const JOB_REPORTS: i64 = 100;
+/// Reports of all jobs that may wait on the disk for SQLite's writer.
+pub const SPOOLED_REPORTS: usize = 10_000;
 
 /// A rotation does not wait for a process that has been offline for this long, ms.
 pub const KEY_HOLDER_MS: i64 = 45_000;

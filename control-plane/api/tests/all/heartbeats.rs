@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 const JOB: &str = "pg_dump on db-1";
 
 /// A job's monitor: its path in the API, and the path where the job reports.
-async fn with_job(app: &App, owner: &str) -> (String, String) {
+pub(super) async fn with_job(app: &App, owner: &str) -> (String, String) {
     let job = json!({ "name": "backup", "kind": "heartbeat", "target": JOB, "interval": "1h" });
     let made = app.post("/api/v1/monitors", owner, job).await.expect(201).json();
     assert_eq!(made["warnings"], Value::Null, "it needs no agent");

@@ -5,6 +5,7 @@ use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::heartbeat::{Reported, Standing, standing};
 use hyperverge_control_core::incident::NO_DATA_AFTER_MS;
+use hyperverge_control_store::heartbeats::JobReport;
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx, heartbeats};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -32,12 +33,32 @@ pub fn evaluate_jobs(
     })
 }
 
-/// Locks a job and returns its reports, before a report or an edit changes them. If it is overdue
-/// and nobody has noticed yet, it is evaluated first, so that this time does not count as up.
+/// Stores a report as of its arrival, and evaluates the job. `None` if the job does not exist.
+pub async fn add_report(
+    tx: &mut Tx,
+    job @ (organisation_id, _): (Uuid, Uuid),
+    report: &JobReport,
+    group_wait_ms: i64,
+) -> Result<Option<EvaluationSummary>, StoreError> {
+    let Some(LockedJob { locked, spec, mut reported, mut summary }) =
+        lock_job(tx, job, group_wait_ms, report.at).await?
+    else {
+        return Ok(None);
+    };
+    reported.take(&spec, report.kind, report.exit_code, report.at);
+    heartbeats::add(tx, job, report, &reported).await?;
+    let now = tx.now().await?.max(report.at);
+    summary.add(evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?);
+    Ok(Some(summary))
+}
+
+/// Locks a job and returns its reports, before a report or an edit changes them. If it was overdue
+/// `at` that time and nobody has noticed yet, it is evaluated first, so that this does not count as up.
 pub async fn lock_job(
     tx: &mut Tx,
     (organisation_id, monitor_id): (Uuid, Uuid),
     group_wait_ms: i64,
+    at: i64,
 ) -> Result<Option<LockedJob>, StoreError> {
     let mut locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
     let reported =
@@ -45,7 +66,7 @@ pub async fn lock_job(
     let spec = states::specs(tx, organisation_id, &[monitor_id]).await?.pop();
     let Some((reported, (.., spec))) = reported.zip(spec) else { return Ok(None) };
     let (now, mut summary) = (tx.now().await?, EvaluationSummary::default());
-    let Standing { fault, no_data, .. } = standing(&spec, &reported, now);
+    let Standing { fault, no_data, .. } = standing(&spec, &reported, at);
     let is_up = locked.iter().any(|state| state.verdict == Verdict::Up);
     if is_up && spec.kind == Kind::Heartbeat && (fault.is_some() || no_data.is_some()) {
         summary = evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?;

@@ -29,7 +29,7 @@ use uuid::Uuid;
 pub use apply::apply;
 pub use channels::{evaluate_channel, report_no_more};
 pub use end::{end, end_all};
-pub use jobs::{LockedJob, evaluate_jobs, lock_job};
+pub use jobs::{LockedJob, add_report, evaluate_jobs, lock_job};
 pub use load::{LoadedMonitor, load};
 pub use summary::EvaluationSummary;
 

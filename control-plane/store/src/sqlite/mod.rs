@@ -96,6 +96,10 @@ impl Database {
         Ok(Self { writer, turn, readers, log })
     }
 
+    pub(super) fn file(&self) -> std::path::PathBuf {
+        self.writer.connect_options().get_filename().to_owned()
+    }
+
     async fn take_turn(&self) -> Result<OwnedMutexGuard<()>, StoreError> {
         let turn = tokio::time::timeout(SQLITE_TURN, self.turn.clone().lock_owned()).await;
         turn.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))

@@ -109,7 +109,8 @@ pub(super) async fn edit(
         return Ok(());
     }
     let wait = api.shared.settings().correlator.group_wait_ms();
-    let Some(LockedJob { spec, mut reported, .. }) = lock_job(tx, job, wait).await? else {
+    let now = tx.now().await?;
+    let Some(LockedJob { spec, mut reported, .. }) = lock_job(tx, job, wait, now).await? else {
         return Ok(());
     };
     reported.edit(&spec, after, tx.now().await?);

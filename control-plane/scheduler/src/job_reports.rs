@@ -1,0 +1,32 @@
+//! Stores the reports of jobs that waited on the disk for SQLite's writer.
+
+use hyperverge_control_services::evaluation::{EvaluationSummary, add_report};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::job_spool::SpooledReport;
+use hyperverge_control_store::{StoreError, heartbeats};
+
+/// Returns whether more reports may wait.
+pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
+    let Some(spool) = shared.store.job_spool() else { return Ok(false) };
+    if spool.is_empty().await? {
+        return Ok(false);
+    }
+    let mut tx = shared.store.begin().await?;
+    // Read after the wait, so that a report that came in time is stored before its job counts as late.
+    let reports = spool.oldest().await?;
+    let wait = shared.settings().correlator.group_wait_ms();
+    let mut summary = EvaluationSummary::default();
+    for SpooledReport { organisation_id, monitor_id, report } in &reports {
+        let job = (*organisation_id, *monitor_id);
+        if !heartbeats::has_report(&mut tx, job, report.id).await? {
+            summary.add(add_report(&mut tx, job, report, wait).await?.unwrap_or_default());
+        }
+    }
+    tx.commit().await?;
+    summary.count(&shared.metrics);
+    if summary.intents > 0 {
+        shared.wake.correlator.notify_one();
+    }
+    spool.remove(reports).await?;
+    Ok(true)
+}
