@@ -45,6 +45,7 @@ fn asset(files: ConsoleFiles, name: &str) -> Result<Response, Problem> {
         "js" => "text/javascript; charset=utf-8",
         "css" => "text/css; charset=utf-8",
         "svg" => "image/svg+xml",
+        "png" => "image/png",
         "woff2" => "font/woff2",
         _ => "application/octet-stream",
     };

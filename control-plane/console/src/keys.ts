@@ -2,8 +2,9 @@
 import { signal } from "@preact/signals";
 import { may } from "./api/me";
 import { chooseNone } from "./parts/bulk";
-import { PLACES, finding } from "./parts/find";
+import { finding, isFindKey } from "./parts/find";
 import { helping } from "./parts/keys-help";
+import { PLACES } from "./places";
 import { go } from "./routes";
 
 const STORE = "hyperverge-letters";
@@ -42,9 +43,9 @@ const KEYS: Record<string, () => void> = {
 };
 
 document.addEventListener("keydown", (event) => {
-  if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === "k") {
+  if (isFindKey(event)) {
     event.preventDefault();
-    finding.value = !finding.value;
+    finding.value = true;
     return;
   }
   const isTyping = (event.target as Element).matches("input:not([type=checkbox]), textarea, select");

@@ -34,6 +34,7 @@ const ImportPage = lazy(async () => (await import("./pages/import")).ImportPage)
 const IncidentPage = lazy(async () => (await import("./pages/incident")).IncidentPage);
 const Incidents = lazy(async () => (await import("./pages/incidents")).Incidents);
 const Maintenance = lazy(async () => (await import("./pages/maintenance")).Maintenance);
+const Manual = lazy(async () => (await import("./pages/manual")).Manual);
 const MomentPage = lazy(async () => (await import("./pages/moment")).MomentPage);
 const MonitorPage = lazy(async () => (await import("./pages/monitor")).MonitorPage);
 const Notifications = lazy(async () => (await import("./pages/notifications")).Notifications);
@@ -88,6 +89,7 @@ function Content(): JSX.Element {
     case "status-pages": return <StatusPages />;
     case "secrets": return <Secrets />;
     case "settings": return <Settings />;
+    case "manual": return <Manual />;
     default: return <Page title="Not found"><p class="nothing">There is no such page. <a href={href("/")}>Monitors</a></p></Page>;
   }
 }
@@ -136,7 +138,7 @@ function App(): JSX.Element | null {
   }, []);
   if (path.value === "/join" || path.value === "/reset") return <Choose isNew={path.value === "/join"} />;
   if (signedIn.value === null) return error ? <p class="nothing refused" role="alert">The control plane does not answer: {error}</p> : null;
-  if (!signedIn.value) return <SignIn />;
+  if (!signedIn.value) return path.value.split("/")[1] === "manual" ? <main id="content" class="alone" tabIndex={-1}><Manual /></main> : <SignIn />;
   return (
     <>
       <a class="skip" href="#content">Skip to content</a>

@@ -1,6 +1,7 @@
 // Addresses of pages. Each page, filter and time has one, so that a link shows a colleague the same.
 import { signal } from "@preact/signals";
 import { BASE_PATH } from "./base";
+import { showTarget } from "./target";
 
 const ROOT = `${BASE_PATH}/ui`;
 
@@ -29,11 +30,15 @@ function read(): void {
   query.value = new URLSearchParams(location.search);
 }
 
+/** Links to a channel also name it in the query. */
+const target = (): string => location.hash.slice(1) || (query.peek().get("channel") ?? "");
+
 export function go(to: string): void {
   history.pushState(null, "", href(to));
   read();
   window.scrollTo(0, 0);
   document.getElementById("content")?.focus({ preventScroll: true });
+  showTarget(target());
 }
 
 /** Gives the present page another address, without a step in the browser's history. */
@@ -45,12 +50,16 @@ export function readdress(address: string): void {
 /** Changes the query of the present page. */
 export const narrow = (changes: Record<string, string | null>): void => readdress(changedHref(changes));
 
-window.addEventListener("popstate", read);
+showTarget(target());
+window.addEventListener("popstate", () => {
+  read();
+  showTarget(target());
+});
 document.addEventListener("click", (event) => {
   const link = (event.target as Element).closest?.("a");
   const isPlain = event.button === 0 && !event.metaKey && !event.ctrlKey && !event.shiftKey && !event.altKey;
   if (!link || !isPlain || event.defaultPrevented || link.target || link.origin !== location.origin) return;
   if (!link.pathname.startsWith(`${ROOT}/`)) return;
   event.preventDefault();
-  go(link.pathname.slice(ROOT.length) + link.search);
+  go(link.pathname.slice(ROOT.length) + link.search + link.hash);
 });

@@ -62,11 +62,12 @@ export function useLoad<P extends Path>(path: P, params?: Params<P> | null, seco
   return useRead(params === null ? null : JSON.stringify([path, params]), () => get<Data<P>>(path, params), seconds);
 }
 
-async function all<T>(path: Path): Promise<T[]> {
-  const items: T[] = [];
+/** The items of all pages of a list. */
+export async function all<P extends Path>(path: P, query?: Params<P>["query"]): Promise<Item<P>[]> {
+  const items: Item<P>[] = [];
   let cursor: string | undefined;
   for (let count = 0; count < MAX_PAGES; count += 1) {
-    const page = await get<{ items: T[]; next_cursor?: string | null }>(path, { query: { limit: PAGE_SIZE, cursor } });
+    const page = await get<{ items: Item<P>[]; next_cursor?: string | null }>(path, { query: { ...(query as object), limit: PAGE_SIZE, cursor } });
     items.push(...page.items);
     if (!page.next_cursor) return items;
     cursor = page.next_cursor;
@@ -74,5 +75,5 @@ async function all<T>(path: Path): Promise<T[]> {
   throw new Error(`The list has more than ${items.length} entries. Use the command line.`);
 }
 
-/** The items of all pages of a list. */
-export const useAll = <P extends Path>(path: P, seconds = 0): Loaded<Item<P>[]> => useRead(path, () => all<Item<P>>(path), seconds);
+/** Loads `all` items, and again every `seconds`. */
+export const useAll = <P extends Path>(path: P, seconds = 0): Loaded<Item<P>[]> => useRead(path, () => all(path), seconds);

@@ -1,35 +1,39 @@
 // Which keys there are.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { PLACES } from "../places";
+import { Dialog } from "./dialog";
+import "./keys-help.css";
 
 export const helping = signal(false);
 
 const KEYS = [
-  ["Ctrl K", "Find monitors, pages and commands"],
-  ["/", "Filter monitors"],
-  ["j, k", "Next and previous row"],
+  ["Ctrl K", "Find anything by name"],
+  ["/", "Filter the list"],
+  ["j", "Next row"],
+  ["k", "Previous row"],
   ["Enter", "Open"],
-  ["x", "Choose the monitor; Shift and a click choose all in between"],
+  ["x", "Choose the monitor"],
+  ["Shift click", "Choose all in between"],
+  ["Esc", "Choose none"],
   ["c", "New monitor"],
   ["e", "Edit"],
-  ["s", "Silence for an hour"],
+  ["s", "Silence"],
   ["a", "Acknowledge"],
-  ["g, then m i b u r n t k s", "Monitors, Incidents, Objectives, Reports, Regions, Notifications, Maintenance, Secrets, Settings"],
-  ["Esc", "Back"],
 ] as const;
 
-export function KeysHelp(): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => {
-    if (helping.value) dialog.current?.showModal();
-  }, [helping.value]);
+const Keys = ({ keys }: { keys: readonly (readonly [string, string])[] }): JSX.Element => (
+  <dl>{keys.map(([key, what]) => <div key={key}><dt>{what}</dt><dd>{key.split(" ").map((one) => <kbd key={one}>{one}</kbd>)}</dd></div>)}</dl>
+);
+
+export function KeysHelp(): JSX.Element | null {
+  if (!helping.value) return null;
   return (
-    <dialog ref={dialog} class="card" aria-label="Keys" onClose={() => { helping.value = false; }}>
-      <table>
-        <tbody>{KEYS.map(([key, what]) => <tr key={key}><td><kbd>{key}</kbd></td><td>{what}</td></tr>)}</tbody>
-      </table>
-      <form method="dialog"><button class="button">Close</button></form>
-    </dialog>
+    <Dialog title="Keyboard shortcuts" wide close={() => { helping.value = false; }}>
+      <div class="shortcuts">
+        <Keys keys={KEYS} />
+        <Keys keys={PLACES.map(([key, name]) => [`g ${key}`, `Go to ${name}`])} />
+      </div>
+    </Dialog>
   );
 }

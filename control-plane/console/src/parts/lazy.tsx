@@ -3,6 +3,14 @@ import { signal } from "@preact/signals";
 import type { ComponentType, JSX } from "preact";
 import { useEffect } from "preact/hooks";
 
+/** An upgrade removes the scripts that an open tab knows. */
+export const NotLoaded = (): JSX.Element => (
+  <p class="nothing refused" role="alert">
+    This part could not be loaded. The control plane may have been upgraded.{" "}
+    <button type="button" class="button" onClick={() => location.reload()}>Reload</button>
+  </p>
+);
+
 export function lazy<Props extends object>(load: () => Promise<ComponentType<Props>>): (props: Props) => JSX.Element | null {
   const loaded = signal<ComponentType<Props> | null>(null);
   const failed = signal(false);
@@ -12,12 +20,6 @@ export function lazy<Props extends object>(load: () => Promise<ComponentType<Pro
     }, []);
     const Component = loaded.value;
     if (Component) return <Component {...props} />;
-    // An upgrade removes the scripts that an open tab knows.
-    return failed.value ? (
-      <p class="nothing refused" role="alert">
-        This part could not be loaded. The control plane may have been upgraded.{" "}
-        <button type="button" class="button" onClick={() => location.reload()}>Reload</button>
-      </p>
-    ) : null;
+    return failed.value ? <NotLoaded /> : null;
   };
 }

@@ -1,7 +1,11 @@
 // The frame of a page: its head, its cards, and what it shows while there is nothing.
+import { CircleHelp } from "lucide-preact";
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { href } from "../routes";
+import { sentence } from "../errors";
+import { helpAddress } from "../manual/help";
+import { href, path, query } from "../routes";
+import "./page.css";
 
 interface PageProps {
   title: string;
@@ -10,6 +14,12 @@ interface PageProps {
   badge?: ComponentChildren;
   actions?: ComponentChildren;
   children: ComponentChildren;
+}
+
+/** Opens in another tab, so that a form keeps what was typed. */
+function Help(): JSX.Element | null {
+  const address = helpAddress(path.value, query.value);
+  return address ? <a class="help" href={href(address)} target="_blank" rel="noreferrer"><CircleHelp aria-hidden="true" /> Help</a> : null;
 }
 
 export function Page({ title, under, badge, actions, children }: PageProps): JSX.Element {
@@ -28,7 +38,7 @@ export function Page({ title, under, badge, actions, children }: PageProps): JSX
           {title}
         </h1>
         {badge}
-        <div class="actions">{actions}</div>
+        <div class="actions">{actions}<Help /></div>
       </header>
       {children}
     </>
@@ -62,6 +72,6 @@ export const Scrolls = ({ label, children }: { label: string; children: Componen
 /** Why a part of a page has nothing to show: not yet, not at all, or not now. */
 export const Nothing = ({ error, loaded, children }: { error?: string; loaded: boolean; children: ComponentChildren }): JSX.Element => (
   <p class={error ? "nothing refused" : loaded ? "nothing" : "nothing waits"} role={error ? "alert" : undefined}>
-    {error ? `This could not be loaded: ${error}.` : loaded ? children : " "}
+    {error ? `This could not be loaded. ${sentence(error)}` : loaded ? children : " "}
   </p>
 );

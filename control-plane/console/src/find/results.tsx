@@ -1,0 +1,102 @@
+// What Find lists for a text. Without one: the main pages, and the monitors that are not well.
+import type { JSX } from "preact";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { live } from "../api/board";
+import { may } from "../api/me";
+import { sentence } from "../errors";
+import { MANUAL } from "../manual/pages";
+import { Glyph } from "../parts/glyph";
+import { href } from "../routes";
+import { ORDER } from "../words";
+import { type List, monitorEntry, useIncidentsOf, useLists } from "./lists";
+import { MAIN_PAGES, pageEntries } from "./pages";
+import { type Entry, type Indexed, type Matches, index, rank } from "./rank";
+
+export interface ResultsProps {
+  input: HTMLInputElement;
+  text: string;
+  /** Enter was pressed. It waits for the lists that could have a better match. */
+  isEntered: boolean;
+  open: (to: string) => void;
+}
+
+const MAX_UNWELL = 6;
+const LIST = "find-results";
+
+const MANUAL_ENTRIES = [...MANUAL].filter(([, page]) => !page.isSignpost).flatMap(([address, { title, headings }]): Entry[] => [
+  { kind: "Manual", name: title, aliases: [address.slice(address.lastIndexOf("/") + 1)], to: address },
+  ...headings.map(({ text, anchor }): Entry => ({ kind: "Manual", name: text, note: title, to: `${address}#${anchor}` })),
+]).map(index);
+
+function overview(monitors: Indexed[]): Matches {
+  const unwell = ORDER.filter((state) => state !== "up" && state !== "paused").flatMap((state) => monitors.filter(({ entry }) => entry.state === state));
+  return { shown: [...MAIN_PAGES, ...unwell.slice(0, MAX_UNWELL).map(({ entry }) => entry)], more: 0, isExact: true };
+}
+
+function useMatches(text: string): Matches & { lists: List[] } {
+  const board = live.value;
+  const monitors = useMemo(() => [...(board?.items.values() ?? [])].map(monitorEntry).map(index), [board]);
+  const best = useMemo(() => rank(monitors, text), [monitors, text]);
+  const lists = [
+    { name: "monitors", entries: monitors, isLoading: !board, error: "" },
+    ...useLists(text !== ""),
+    useIncidentsOf(best.isExact ? best.shown[0]?.aliases?.[0] : undefined),
+  ];
+  if (text === "") return { ...overview(monitors), lists: [] };
+  return { ...rank([...lists.flatMap(({ entries }) => entries), ...pageEntries(may).map(index), ...MANUAL_ENTRIES], text), lists };
+}
+
+export function Results({ input, text, isEntered, open }: ResultsProps): JSX.Element {
+  const { shown, more, isExact, lists } = useMatches(text);
+  // By its address, because a list that arrives changes the places.
+  const [moved, setMoved] = useState({ text, to: "" });
+  const movedTo = moved.text === text ? shown.findIndex(({ to }) => to === moved.to) : -1;
+  const at = Math.max(0, movedTo);
+  const chosen = shown[at]?.to;
+  const isLoading = lists.some((list) => list.isLoading);
+  useLayoutEffect(() => {
+    if (isEntered && chosen && (isExact || movedTo >= 0 || !isLoading)) open(chosen);
+    const move = (event: KeyboardEvent): void => {
+      const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+      if (!step) return;
+      event.preventDefault();
+      setMoved({ text, to: shown.at((at + step) % shown.length)?.to ?? "" });
+    };
+    input.addEventListener("keydown", move);
+    return () => input.removeEventListener("keydown", move);
+  });
+  useLayoutEffect(() => {
+    const option = chosen ? document.getElementById(`${LIST}-${at}`) : null;
+    option?.scrollIntoView({ block: "nearest" });
+    const roles = { role: "combobox", "aria-controls": LIST, "aria-expanded": String(Boolean(option)), "aria-activedescendant": option?.id ?? "" };
+    for (const [name, value] of Object.entries(roles)) input.setAttribute(name, value);
+  }, [input, chosen, at]);
+  return (
+    <>
+      <div id={LIST} role="listbox" aria-label="Results" hidden={shown.length === 0}>
+        {shown.map((entry, place) => <Option key={entry.to} id={`${LIST}-${place}`} entry={entry} isChosen={place === at} open={open} />)}
+      </div>
+      <Failures lists={lists.filter(({ error }) => error)} />
+      <p role="status">{isLoading ? "Searching…" : shown.length === 0 ? "Nothing matches." : more > 0 && `${more} more match. Type more of the name.`}</p>
+    </>
+  );
+}
+
+function Option({ id, entry, isChosen, open }: { id: string; entry: Entry; isChosen: boolean; open: ResultsProps["open"] }): JSX.Element {
+  const click = (event: MouseEvent): void => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    open(entry.to);
+  };
+  return (
+    <a id={id} href={href(entry.to)} role="option" aria-selected={isChosen} tabIndex={-1} onClick={click}>
+      {entry.state && <Glyph state={entry.state} label />} <b>{entry.name}</b> <small>{entry.note}</small> <span class="find-kind">{entry.kind}</span>
+    </a>
+  );
+}
+
+/** A list that is missing must not look like one without a match. */
+function Failures({ lists }: { lists: List[] }): JSX.Element | null {
+  if (lists.length === 0) return null;
+  return <p role="alert">These lists could not be loaded: {lists.map(({ name }) => name).join(", ")}. {sentence(lists[0]?.error)}</p>;
+}

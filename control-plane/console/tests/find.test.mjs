@@ -1,0 +1,42 @@
+// The order of what Ctrl K finds.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runnerImport } from "vite";
+
+const { index, rank } = (await runnerImport("./src/find/rank.ts")).module;
+const { pageEntries } = (await runnerImport("./src/find/pages.ts")).module;
+
+const entry = (kind, name, more) => ({ kind, name, to: `${kind} ${name}`, ...more });
+const find = (entries, text) => rank(entries.map(index), text).shown.map(({ to }) => to);
+
+test("an exact name comes before a beginning, a word and a part of one", () => {
+  const entries = [entry("Monitor", "shops"), entry("Monitor", "eu-ops"), entry("Monitor", "ops-api", { state: "down" }), entry("API token", "Ops"), entry("Monitor", "web")];
+  assert.deepEqual(find(entries, "ops"), ["API token Ops", "Monitor ops-api", "Monitor eu-ops", "Monitor shops"]);
+});
+
+test("a monitor is found by its title and by its name, in any spelling", () => {
+  const entries = [entry("Monitor", "Orders (new)"), entry("Monitor", "Order service", { aliases: ["orders-api"] })];
+  for (const text of ["Orders API", "order service", "api orders"]) assert.deepEqual(find(entries, text), ["Monitor Order service"], text);
+});
+
+test("the kind narrows equal names, but lists nothing by itself", () => {
+  const entries = [entry("Channel", "ops"), entry("Route", "ops"), entry("Route", "web")];
+  assert.deepEqual(find(entries, "route ops"), ["Route ops"]);
+  assert.deepEqual(find(entries, "route"), []);
+});
+
+test("ten thousand monitors hide neither a channel nor the manual, and the rest is counted", () => {
+  const monitors = Array.from({ length: 10_000 }, (_, number) => entry("Monitor", `shop-${number}`));
+  const { shown, more } = rank([entry("Manual", "Shop"), ...monitors, entry("Channel", "the shop")].map(index), "shop");
+  assert.deepEqual(shown.slice(-2).map(({ kind }) => kind), ["Channel", "Manual"]);
+  assert.equal(shown.length + more, 10_002);
+});
+
+test("the words that people type lead to their pages", () => {
+  const pages = { alert: "/notifications", Slack: "/notifications", invite: "/settings?part=people", agent: "/regions?view=agents", token: "/settings?part=tokens", SLO: "/objectives", mute: "/maintenance" };
+  for (const [word, to] of Object.entries(pages)) assert.equal(find(pageEntries(() => true), word)[0], to, word);
+});
+
+test("a viewer finds no page of an admin", () => {
+  assert.deepEqual(find(pageEntries((role) => role === "viewer"), "invite"), []);
+});
