@@ -1,7 +1,7 @@
 //! Reloads the configuration on SIGHUP. Renewed certificates are also found without a signal.
 //!
 //! A configuration with an error changes nothing. [`at_run_time`] lists the keys that need a
-//! restart, as does docs/operations.md.
+//! restart, as does docs/reference/settings.md.
 
 use crate::limits::CERTIFICATE_LOOK;
 use crate::server::Certificate;

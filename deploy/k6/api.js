@@ -1,4 +1,4 @@
-// Reads the API as people at the console do. It changes nothing. docs/scaling.md says how to run it.
+// Reads the API as people at the console do. It changes nothing. docs/operations/size.md says how to run it.
 import { fail, sleep } from "k6";
 import http from "k6/http";
 

@@ -1,6 +1,6 @@
 # Alerts about HyperVerge itself, for Prometheus. docs/alerts.md says what to do about each.
 #
-# They expect the jobs of docs/metrics.md. HyperVerge notifies you of your own services without them.
+# They expect the jobs of docs/operations/monitoring.md. HyperVerge notifies you of your own services without them.
 groups:
   - name: hyperverge
     rules:

@@ -1,7 +1,7 @@
 //! The catalogue of metrics, with every name that this process exposes.
 //!
-//! Alerts and dashboards may only use these names. `docs/metrics.md` is generated from the
-//! catalogue: a test fails if they differ, and says how to update the page.
+//! Alerts and dashboards may only use these names. `docs/reference/metrics.md` is generated
+//! from the catalogue: a test fails if they differ, and says how to update the page.
 //!
 //! To add a metric, add a field and a line in [`Metrics::new`], with the unit in the name. Labels
 //! have few values, which `labels.rs` lists. A monitor or an agent is never a label.
@@ -175,7 +175,7 @@ impl Metrics {
     }
 }
 
-/// The table of `docs/metrics.md`.
+/// The table of `docs/reference/metrics.md`.
 pub fn documentation() -> String {
     let mut page = String::from("| metric | kind | labels | is |\n|---|---|---|---|\n");
     for Entry { name, kind, labels, help, .. } in Metrics::new().entries() {
@@ -189,7 +189,7 @@ pub fn documentation() -> String {
 mod tests {
     use super::*;
 
-    const PAGE: &str = include_str!("../../../docs/metrics.md");
+    const PAGE: &str = include_str!("../../../docs/reference/metrics.md");
 
     #[test]
     fn the_page_is_the_catalogue() {
@@ -198,7 +198,7 @@ mod tests {
         assert_eq!(
             table,
             documentation(),
-            "put what `hyperverge-control-plane metrics` prints between the marks of docs/metrics.md"
+            "put what `hyperverge-control-plane metrics` prints into docs/reference/metrics.md"
         );
     }
 

@@ -35,7 +35,7 @@ controlPlane:
     # A secret with the key `url`, such as postgres://hyperverge:…@db/hyperverge. It needs keys.secret. SQLite when empty.
     secret: ""
   keys:
-    # A secret with the files link, assignment, session and wrapping. docs/kubernetes.md says how to make it.
+    # A secret with the files link, assignment, session and wrapping. docs/operations/kubernetes.md says how to make it.
     secret: ""
   mail:
     # A secret with the key `url`, such as smtps://user:…@mail.example.com.
@@ -129,7 +129,7 @@ agent:
     requests: { cpu: 50m, memory: 64Mi }
     limits: { memory: 512Mi }
 
-# Creates monitors for Ingresses, HTTPRoutes and annotated Services. docs/discovery.md explains it.
+# Creates monitors for Ingresses, HTTPRoutes and annotated Services. docs/guides/discovery.md explains it.
 discovery:
   enabled: false
   # A name that no other discovery has, such as the cluster's.

@@ -40,6 +40,6 @@ def env(container):
 
 def examples():
     """The values files in the manual."""
-    pages = (ROOT / "docs/kubernetes.md").read_text() + (CHART / "README.md").read_text()
+    pages = (ROOT / "docs/operations/kubernetes.md").read_text() + (CHART / "README.md").read_text()
     discovery = re.findall(r"```yaml\n(# values.yaml.*?)```", (ROOT / "docs/discovery.md").read_text(), re.DOTALL)
     return re.findall(r"```yaml\n(.*?)```", pages, re.DOTALL) + discovery

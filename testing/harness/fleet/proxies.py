@@ -23,7 +23,7 @@ def tinyproxy(site, host):
 
 
 def nginx(site, address, upstream):
-    """Ends TLS with a certificate that nobody trusts, as docs/operations.md configures it."""
+    """Ends TLS with a certificate that nobody trusts, as docs/operations/configure.md configures it."""
     key, certificate, config = (site.folder / f"nginx.{ending}" for ending in ("key", "pem", "conf"))
     request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
     subprocess.run([*request, "-subj", "/CN=x", "-keyout", key, "-out", certificate], check=True, capture_output=True)

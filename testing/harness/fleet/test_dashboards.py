@@ -37,7 +37,7 @@ def queries(chosen):
 
 class Dashboards(FleetCase):
     def start_prometheus(self, agent):
-        """With the jobs of docs/metrics.md."""
+        """With the jobs of docs/operations/monitoring.md."""
         own = {"job_name": "hyperverge", "static_configs": [{"targets": [self.site.address, agent.settings["server.listen"]]}]}
         probes = {
             "job_name": "hyperverge-probes",

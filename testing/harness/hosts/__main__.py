@@ -11,7 +11,7 @@ from harness.clock import Broken, wait_for
 from . import line
 from .host import DEADLINE, TREE, Host, blocks, make_image, new_host, require, run
 
-# What docs/operations.md promises about an error in the configuration.
+# What docs/operations/configure.md promises about an error in the configuration.
 REFUSED_RELOAD = """
 echo 'not TOML' >>/etc/hyperverge/control-plane.toml
 if systemctl reload hyperverge-control-plane; then exit 1; fi
@@ -70,7 +70,7 @@ def regions() -> None:
 def parts() -> None:
     """The three packages start nothing and need no code. The package `hyperverge` leaves such a host alone."""
     with new_host("parts") as host:
-        host.shell(without_build(blocks("docs/operations.md", "### Each package by itself")[0]))
+        host.shell(without_build(blocks("docs/operations/install.md", "## Each package by itself")[0]))
         output = host.shell("apt-get install --yes ./target/packages/one-host/*.deb; systemctl restart hyperverge-control-plane")
         wait_for("the restart", lambda: host.call("curl --fail http://127.0.0.1:4000/ready")[0] == 0, DEADLINE)
         is_closed = not Api(f"{host.address}:4000").accepts("/ready")

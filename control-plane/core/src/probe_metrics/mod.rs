@@ -1,7 +1,7 @@
 //! The newest result of each monitor and region as `blackbox_exporter` would show it.
 //!
 //! Names, types and meanings are the same, so dashboards and alerts for that program work here. To
-//! add a metric, add a row to `families.rs` and a line to `docs/metrics.md`.
+//! add a metric, add a row to `families.rs` and a line to `docs/reference/metrics.md`.
 
 mod families;
 mod info;

@@ -5,7 +5,7 @@
 {{- fail "controlPlane.replicas above 1 needs controlPlane.database.secret and controlPlane.keys.secret" }}
 {{- end }}
 {{- if and $plane.database.secret (not $plane.keys.secret) }}
-{{- fail "controlPlane.database.secret needs controlPlane.keys.secret, or each new pod loses the keys. See docs/kubernetes.md" }}
+{{- fail "controlPlane.database.secret needs controlPlane.keys.secret, or each new pod loses the keys. See docs/operations/kubernetes.md" }}
 {{- end }}
 {{- $authorities := include "hyperverge.authoritiesVolume" . }}
 {{- $account := $plane.serviceAccount | default dict }}

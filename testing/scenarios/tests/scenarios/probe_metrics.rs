@@ -75,7 +75,7 @@ fn each_query_of_the_dashboards_has_an_answer() -> Result<()> {
     crate::timeline::run_module(&["harness.fleet", "dashboards"])
 }
 
-/// As `docs/metrics.md` shows it.
+/// As `docs/operations/monitoring.md` shows it.
 fn job(bed: &Bed) -> String {
     let address = bed.control_plane.url();
     let address = address.trim_start_matches("http://");
