@@ -138,7 +138,7 @@ pub fn failure(error: &anyhow::Error) -> ExitCode {
     if let Some(ClientError::Problem { title, detail, errors, .. }) = known {
         let title = title.as_deref().unwrap_or("The control plane refused");
         writeln!(out, "hyperverge: {}: {}", plain(title), plain(detail)).ok();
-        for FieldProblem { field, rule } in errors {
+        for FieldProblem { field, rule } in beyond(detail, errors) {
             writeln!(out, "  {} {}", plain(field), plain(rule)).ok();
         }
     } else {
@@ -146,6 +146,14 @@ pub fn failure(error: &anyhow::Error) -> ExitCode {
     }
     let other = if error.is::<crate::malformed::Malformed>() { 5 } else { 1 };
     ExitCode::from(known.map_or(other, code))
+}
+
+/// The errors that `detail` does not say. It usually begins with the first one.
+fn beyond<'a>(detail: &str, errors: &'a [FieldProblem]) -> &'a [FieldProblem] {
+    match errors.split_first() {
+        Some((first, rest)) if detail.starts_with(first.to_string().trim()) => rest,
+        _ => errors,
+    }
 }
 
 fn code(error: &ClientError) -> u8 {

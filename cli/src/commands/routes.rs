@@ -25,14 +25,31 @@ impl Resource for Route {
 
     fn row(&self) -> Vec<String> {
         let (steps, hours) = (items(&json!(self.escalate)), items(&json!(self.hours)));
-        row![self.name, fields(&json!(self.matches)), self.channels.join(", "), steps, hours]
+        let matches = Some(fields(&json!(self.matches))).filter(|text| !text.is_empty());
+        let matches = matches.unwrap_or_else(|| "every monitor".to_owned());
+        row![self.name, matches, self.channels.join(", "), steps, hours]
     }
 }
 
-/// Each field of an object as `name:value`, including those that this version does not know.
+/// Each field of an object that is not empty as `name: value`, including those that this version does not know.
 fn fields(object: &Value) -> String {
-    let fields = object.as_object().into_iter().flatten();
-    fields.map(|(name, value)| format!("{name}:{value}")).collect::<Vec<_>>().join(", ")
+    let fields = object.as_object().into_iter().flatten().map(|(name, value)| (name, words(value)));
+    let set = fields.filter(|(_, value)| !value.is_empty());
+    set.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join(", ")
+}
+
+/// A value without the punctuation of JSON: `critical warning`, `team=payments`.
+fn words(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Array(items) => items.iter().map(words).collect::<Vec<_>>().join(" "),
+        Value::Object(pairs) => {
+            let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", words(value)));
+            pairs.collect::<Vec<_>>().join(" ")
+        }
+        Value::Bool(_) | Value::Number(_) => value.to_string(),
+    }
 }
 
 /// The [`fields`] of each object in a list.
@@ -108,5 +125,17 @@ fn notified(result: &RouteTestResult) -> String {
     match result.channels.is_empty() {
         true => format!("Nobody would be notified: {}", optional(&result.why)),
         false => result.channels.join(", "),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn match_shows_only_its_set_fields() {
+        let matches =
+            json!({ "labels": { "team": "pay" }, "scope": [], "severity": ["critical", "info"] });
+        assert_eq!(fields(&matches), "labels: team=pay, severity: critical info");
     }
 }

@@ -1,6 +1,6 @@
 //! Channels: where an organisation's notifications go.
 
-use super::{Row, StoreError, Tx, specs};
+use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::notification::limits::ROUTE_CHANNELS;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
@@ -162,28 +162,6 @@ pub async fn lock_names(
     }
     missing.sort_unstable();
     Ok(missing)
-}
-
-/// The names of up to `limit` monitors that name this channel.
-pub async fn monitors_naming(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    name: &str,
-    limit: usize,
-) -> Result<Vec<String>, StoreError> {
-    // LIKE finds candidates, and the specification decides. A name has no character that LIKE
-    // treats as a pattern.
-    const SQL: &str = "SELECT name, open_spec FROM monitors
-        WHERE organisation_id = $1 AND open_spec LIKE $2 ORDER BY name";
-    let rows = tx.fetch_all(SQL, params![organisation_id, format!("%\"{name}\"%")]).await?;
-    let mut names = Vec::new();
-    for row in &rows {
-        let spec = specs::read(row)?;
-        if names.len() < limit && spec.notify.iter().any(|channel| channel == name) {
-            names.push(row.get("name")?);
-        }
-    }
-    Ok(names)
 }
 
 /// A page of channels in the order of their creation, after the id `after`.

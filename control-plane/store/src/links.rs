@@ -1,6 +1,6 @@
 //! Links for invitations and new passwords. Each works once.
 
-use super::{Row, StoreError, Tx};
+use super::{Row, StoreError, Tx, api_tokens, users};
 use crate::{from_row, params};
 use hyperverge_control_core::people::Role;
 use uuid::Uuid;
@@ -60,6 +60,18 @@ pub async fn take(
     row.map(|row| read(&row)).transpose()
 }
 
+/// The open link with this hash. It stays usable.
+pub async fn find(
+    tx: &mut Tx,
+    purpose: &str,
+    token_hash: Vec<u8>,
+    now: i64,
+) -> Result<Option<Link>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, email, role, created_by, created_at, expires_at
+        FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3";
+    tx.fetch_optional(SQL, params![token_hash, purpose, now]).await?.as_ref().map(read).transpose()
+}
+
 /// Open invitations, by address.
 pub async fn invitations(
     tx: &mut Tx,
@@ -70,6 +82,13 @@ pub async fn invitations(
         FROM links WHERE organisation_id = $1 AND purpose = 'invitation' AND expires_at > $2
         ORDER BY email";
     tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
+}
+
+/// The address of the person who made a link, also through one of their API tokens.
+pub async fn author(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreError> {
+    let token = api_tokens::get(tx, link.organisation_id, link.created_by).await?;
+    let person = token.map_or(link.created_by, |token| token.person_id);
+    Ok(users::get(tx, link.organisation_id, person).await?.map(|user| user.email))
 }
 
 /// Deletes the links for an address. Returns whether there was one.

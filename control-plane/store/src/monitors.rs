@@ -212,15 +212,32 @@ pub async fn naming_region(
     organisation: Uuid,
     region: &str,
 ) -> Result<Vec<(Uuid, String)>, StoreError> {
+    naming(tx, organisation, region, |spec| &spec.regions).await
+}
+
+/// The ids and names of the monitors that notify a channel, by name.
+pub async fn naming_channel(
+    tx: &mut Tx,
+    organisation: Uuid,
+    channel: &str,
+) -> Result<Vec<(Uuid, String)>, StoreError> {
+    naming(tx, organisation, channel, |spec| &spec.notify).await
+}
+
+async fn naming(
+    tx: &mut Tx,
+    organisation: Uuid,
+    wanted: &str,
+    list: fn(&MonitorSpec) -> &Vec<String>,
+) -> Result<Vec<(Uuid, String)>, StoreError> {
     // LIKE finds candidates, and the specification decides, because a label may have the same text.
     // A name has no character that LIKE treats as a pattern.
     const SQL: &str = "SELECT id, name, open_spec FROM monitors
         WHERE organisation_id = $1 AND open_spec LIKE $2 ORDER BY name";
-    let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{region}\"%")]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{wanted}\"%")]).await?;
     let mut names = Vec::new();
     for row in &rows {
-        let spec = specs::read(row)?;
-        if spec.regions.iter().any(|name| name == region) {
+        if list(&specs::read(row)?).iter().any(|name| name == wanted) {
             names.push((row.get("id")?, row.get("name")?));
         }
     }

@@ -68,26 +68,13 @@ pub async fn of_incidents(
     rows.iter().map(|row| definitions::read(row).map(|it| (it.id.to_string(), it.spec))).collect()
 }
 
-/// Gives the objective's present name to its open incident. The next round renews the summary.
-pub async fn rename_incident(
-    tx: &mut Tx,
-    organisation: Uuid,
-    objective: &StoredObjective,
-) -> Result<(), StoreError> {
-    const SQL: &str = "UPDATE incidents SET subject_name = $3
-        WHERE organisation_id = $1 AND subject_kind = 'objective' AND subject_id = $2 AND resolved_at IS NULL";
-    let values = params![organisation, objective.id.to_string(), &objective.spec.name];
-    tx.execute(SQL, values).await.map(drop)
-}
-
-/// The names of up to `limit` objectives that notify this channel.
+/// The ids and names of the objectives that notify this channel.
 pub async fn naming_channel(
     tx: &mut Tx,
     organisation: Uuid,
     channel: &str,
-    limit: usize,
-) -> Result<Vec<String>, StoreError> {
+) -> Result<Vec<(Uuid, String)>, StoreError> {
     let found: Vec<StoredObjective> = definitions::find(tx, organisation, Some(channel)).await?;
     let naming = found.into_iter().filter(|it| it.spec.notify.iter().any(|name| name == channel));
-    Ok(naming.map(|it| it.spec.name).take(limit).collect())
+    Ok(naming.map(|it| (it.id, it.spec.name)).collect())
 }

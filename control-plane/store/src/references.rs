@@ -1,4 +1,4 @@
-//! Finds what names a monitor.
+//! Finds what names a monitor, and renames the subjects of open incidents.
 //!
 //! LIKE finds candidates, and the parsed row decides, because other texts may equal the name. A name
 //! has no character that LIKE treats as a pattern.
@@ -7,6 +7,7 @@ use super::status_pages::{STATUS_PAGES, StoredPage};
 use super::suppressions::{SILENCES, StoredSuppression};
 use super::{StoreError, Tx, specs};
 use crate::{limits, params};
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -110,4 +111,16 @@ pub async fn rename_open_incidents(
 
 pub(super) fn pattern(name: &str) -> String {
     format!("%\"{name}\"%")
+}
+
+/// Gives the present name of an objective or a channel to its open incident.
+pub async fn rename_subject(
+    tx: &mut Tx,
+    organisation: Uuid,
+    (kind, id): (SubjectKind, Uuid),
+    name: &str,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE incidents SET subject_name = $4
+        WHERE organisation_id = $1 AND subject_kind = $2 AND subject_id = $3 AND resolved_at IS NULL";
+    tx.execute(SQL, params![organisation, kind.to_string(), id.to_string(), name]).await.map(drop)
 }

@@ -34,23 +34,24 @@ pub const ROUTES: Table<StoredRoute> = Table {
 
 /// Every route of the organisation, by name. They decide who is notified.
 pub async fn all(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Route>, StoreError> {
-    const SQL: &str = "SELECT * FROM routes WHERE organisation_id = $1 ORDER BY name LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, limits::ROUTES]).await?;
-    rows.iter().map(|row| read(row).map(|stored| stored.route)).collect()
+    Ok(stored(tx, organisation_id).await?.into_iter().map(|row| row.route).collect())
 }
 
-/// The names of up to `limit` routes that name this channel.
+async fn stored(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<StoredRoute>, StoreError> {
+    const SQL: &str = "SELECT * FROM routes WHERE organisation_id = $1 ORDER BY name LIMIT $2";
+    tx.fetch_as(SQL, params![organisation_id, limits::ROUTES], read).await
+}
+
+/// The ids and names of the routes that name this channel, by name.
 pub async fn naming_channel(
     tx: &mut Tx,
     organisation_id: Uuid,
     channel: &str,
-    limit: usize,
-) -> Result<Vec<String>, StoreError> {
-    let routes = all(tx, organisation_id).await?;
-    let naming = routes.into_iter().filter(|route| {
-        route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
+) -> Result<Vec<(Uuid, String)>, StoreError> {
+    let naming = stored(tx, organisation_id).await?.into_iter().filter(|row| {
+        row.route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
     });
-    Ok(naming.map(|route| route.name).take(limit).collect())
+    Ok(naming.map(|row| (row.id, row.route.name)).collect())
 }
 
 /// Deletes a route. Returns whether it existed.

@@ -8,8 +8,10 @@ use crate::{Api, Problem, Timestamp};
 use http::HeaderValue;
 use hyperverge_api_types::Objective;
 use hyperverge_control_core::objective::ObjectiveSpec;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::objectives::{self, StoredObjective};
+use hyperverge_control_store::references;
 use hyperverge_control_store::{StoreError, Table, channels};
 use hyperverge_protocol::json::joined;
 use hyperverge_protocol::problem::FieldProblem;
@@ -73,7 +75,8 @@ impl View for Objective {
         _: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
-        objectives::rename_incident(at.tx, at.caller.organisation, row).await
+        let subject = (SubjectKind::Objective, row.id);
+        references::rename_subject(at.tx, at.caller.organisation, subject, &row.spec.name).await
     }
 
     fn committed(api: &Api) {

@@ -212,7 +212,8 @@ async fn a_channel_that_monitors_name_stays() {
     let refused = app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409).json();
     let detail = refused["detail"].as_str().unwrap();
     assert!(detail.ends_with(": shop"), "{detail}");
-    app.call(Method::PATCH, &path, &owner, json!({ "name": "x" })).await.expect(409);
+    app.call(Method::PATCH, &path, &owner, json!({ "name": "x" })).await.expect(200);
+    app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409);
     let monitor = format!("/api/v1/monitors/{}", monitor["id"].as_str().unwrap());
     app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);

@@ -53,6 +53,32 @@ async fn turn_on_second_factor(app: &App, email: &str) -> (String, String) {
 }
 
 #[tokio::test]
+async fn invitation_names_the_person_behind_a_token_in_mail_and_page() {
+    let app = App::new().await;
+    let (_, owner) = app.organisation().await;
+    let mut mails = mail_server(&app).await;
+    let inviter = app.get("/api/v1/me", &owner).await.expect(200).json()["email"].clone();
+    let program = json!({ "name": "onboarding", "role": "admin" });
+    let program = app.post("/api/v1/api-tokens", &owner, program).await.expect(201).json();
+    for caller in [owner.as_str(), program["token"].as_str().unwrap()] {
+        let ann = json!({ "email": "ann@example.com", "role": "editor" });
+        let link = app.post("/api/v1/people", caller, ann).await.expect(201).json();
+        let text = mails.next().await.text;
+        assert!(text.contains(&format!("{} has invited you", inviter.as_str().unwrap())), "{text}");
+        let body = json!({ "token": token_of(&link["invitation"]) });
+        // Reading does not use the invitation up.
+        for _ in 0..2 {
+            let read = app.post("/api/v1/auth/invitation", "", body.clone()).await;
+            let read = read.expect(200).json();
+            assert_eq!((&read["invited_by"], &read["role"]), (&inviter, &json!("editor")));
+        }
+        let withdrawal = "/api/v1/people/invitations/ann@example.com";
+        app.call(Method::DELETE, withdrawal, &owner, Value::Null).await.expect(204);
+        app.post("/api/v1/auth/invitation", "", body).await.expect(410);
+    }
+}
+
+#[tokio::test]
 async fn an_invitation_becomes_an_account_once() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;

@@ -70,7 +70,6 @@ async fn a_route_from_its_making_to_its_end() {
             refused.json()["detail"],
             "routes name this channel, so it cannot be deleted: far"
         );
-        app.call(Method::PATCH, &channels, &token, json!({ "name": "x" })).await.expect(409);
         assert_eq!(guarded(&app, "DELETE", &path, &token, "\"2\"", json!({})).await, 412);
         app.call(Method::DELETE, &path, &token, Value::Null).await.expect(204);
         app.get(&path, &token).await.expect(404);

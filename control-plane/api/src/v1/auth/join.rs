@@ -1,5 +1,6 @@
 //! `POST /auth/join`: accepts an invitation.
 
+use super::invitation::gone;
 use super::{client_of, issue};
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
@@ -40,8 +41,6 @@ pub(super) async fn join(
 ) -> Result<Response, Problem> {
     let joining: Joining = body.read()?;
     password::check(&joining.password).map_err(|problem| Problem::invalid(vec![problem]))?;
-    let gone =
-        || Problem::gone("this invitation is used, withdrawn or expired; ask for another one");
     let hash = opaque::LINK.hash_of(&joining.token).ok_or_else(gone)?;
     // Check the link before the hash of the password, which takes much time.
     let mut tx = api.shared.store.begin().await?;

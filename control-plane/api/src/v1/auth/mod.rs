@@ -3,6 +3,7 @@
 mod cookie;
 mod factor;
 mod forgot;
+mod invitation;
 mod join;
 mod login;
 mod logout;
@@ -46,6 +47,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 /// Paths that exist only with the prefix `/api/v1`.
 pub(super) fn account_router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
+        .routes(routes!(invitation::read))
         .routes(routes!(join::join))
         .routes(routes!(forgot::forgot))
         .routes(routes!(reset::reset))

@@ -53,7 +53,7 @@ impl Applied for Channels {
                 wanted[field] = default;
             }
         }
-        let present = super::locked(tx, organisation, id).await?;
+        let present = super::references::lock(tx, organisation, id, Some(&name)).await?;
         let (_, change) = JsonBody(wanted.to_string().into()).returned(&returned::CHANNEL, id)?;
         let (_, changes) = revise(tx, api, &caller, present, change).await?;
         Ok(Put { id: Some(id), name, is_new: false, changes })

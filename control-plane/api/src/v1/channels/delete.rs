@@ -1,6 +1,6 @@
 //! `DELETE /channels/{id}`.
 
-use super::{locked, require_unnamed};
+use super::{locked, references};
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::precondition::IfMatch;
@@ -13,8 +13,8 @@ use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::named_secrets::uses;
 use hyperverge_control_store::{Tx, audit, deliveries};
 
-/// Deletes a channel with its waiting notifications and dead letters. Refused while a monitor or a
-/// route names it.
+/// Deletes a channel with its waiting notifications and dead letters. Refused while a monitor, a
+/// route or an objective names it.
 #[utoipa::path(delete, path = "/channels/{id}", tag = "notification", operation_id = "delete_channel",
     params(("id" = Uuid, Path, description = "The channel"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -37,7 +37,7 @@ pub(super) async fn delete(
 /// Deletes a locked channel.
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Result<(), Problem> {
     let (organisation, id) = (caller.organisation, channel.id);
-    require_unnamed(tx, channel, "deleted").await?;
+    references::require_none(tx, channel).await?;
     let now = tx.now().await?;
     report_no_more(tx, channel, now).await?;
     deliveries::discard_channel(tx, organisation, id, now).await?;

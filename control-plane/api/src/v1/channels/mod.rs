@@ -8,6 +8,7 @@ mod get;
 mod list;
 mod patch;
 mod preview;
+mod references;
 mod rotate_secret;
 mod secrets;
 mod test;
@@ -22,7 +23,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::notification::check_time_zone;
 use hyperverge_control_core::notification::escalation::check_reminder;
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::{StoreError, Tx, objectives, routes, sources};
+use hyperverge_control_store::{StoreError, Tx, sources};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
@@ -112,22 +113,4 @@ fn name_taken(error: StoreError) -> Problem {
 /// Locks the channel until the commit, and returns it.
 async fn locked(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Channel, Problem> {
     channels::lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("channel"))
-}
-
-/// Returns an error if monitors, routes or objectives name the channel, because they would notify nobody.
-async fn require_unnamed(tx: &mut Tx, channel: &Channel, what: &str) -> Result<(), Problem> {
-    const SHOWN: usize = 5;
-    let (organisation, name) = (channel.organisation_id, &channel.name);
-    let monitors = channels::monitors_naming(tx, organisation, name, SHOWN).await?;
-    let routes = routes::naming_channel(tx, organisation, name, SHOWN).await?;
-    let objectives = objectives::naming_channel(tx, organisation, name, SHOWN).await?;
-    for (naming, names) in [("monitors", monitors), ("routes", routes), ("objectives", objectives)]
-    {
-        if !names.is_empty() {
-            let names = names.join(", ");
-            let detail = format!("{naming} name this channel, so it cannot be {what}: {names}");
-            return Err(Problem::conflict(detail));
-        }
-    }
-    Ok(())
 }

@@ -1,10 +1,11 @@
 //! `PATCH /channels/{id}`.
 
-use super::{locked, name_problem, name_taken, require_unnamed, time_problems};
+use super::{name_problem, name_taken, references, time_problems};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::{Id, JsonBody, or_default};
 use crate::precondition::IfMatch;
+use crate::resource::Context;
 use crate::{Api, Problem, returned};
 use axum::Json;
 use axum::extract::State;
@@ -31,7 +32,7 @@ use serde_json::{Value, json};
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ChannelChange {
-    /// The new name. Refused while a monitor or a route names the channel.
+    /// The new name. Monitors, routes and objectives that name the channel follow.
     #[schema(value_type = Option<inputs::Slug>)]
     #[serde(default, deserialize_with = "slugs")]
     name: Option<String>,
@@ -71,7 +72,8 @@ pub(super) async fn patch(
 ) -> Result<Response, Problem> {
     let (seen, change) = body.returned::<ChannelChange>(&returned::CHANNEL, id)?;
     let mut tx = api.shared.store.begin().await?;
-    let present = locked(&mut tx, caller.organisation, id).await?;
+    let name = change.value.name.as_deref();
+    let present = references::lock(&mut tx, caller.organisation, id, name).await?;
     preconditions.require(present.revision)?;
     seen.require(present.revision)?;
     let (channel, changes) = revise(&mut tx, &api, &caller, present, change).await?;
@@ -79,6 +81,9 @@ pub(super) async fn patch(
     if !changes.is_empty() {
         tx.commit().await?;
         api.shared.wake.delivery.notify_one();
+        if changes.contains_key("name") {
+            api.shared.wake.planner.notify_one();
+        }
     }
     Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }
@@ -91,15 +96,17 @@ pub(super) async fn revise(
     present: Channel,
     change: Draft<ChannelChange>,
 ) -> Result<(Channel, Changes), Problem> {
-    if change.value.name.as_ref().is_some_and(|name| *name != present.name) {
-        require_unnamed(tx, &present, "renamed").await?;
-    }
     let mut channel = apply(tx, &api.shared.keys, present.clone(), change).await?;
     if channel == present {
         return Ok((channel, Changes::new()));
     }
     channel.revision += 1;
     channels::update(tx, &channel, present.revision).await.map_err(name_taken)?;
+    if channel.name != present.name {
+        let now = tx.now().await?;
+        let mut at = Context { tx, caller: *caller, now };
+        references::follow_rename(&mut at, &api.shared.keys, &present.name, &channel).await?;
+    }
     let json = |channel: Channel| serde_json::to_value(types::Channel::from_stored(channel));
     let before = json(present).map_err(Problem::internal)?;
     let mut changes = changes(&before, &json(channel.clone()).map_err(Problem::internal)?);

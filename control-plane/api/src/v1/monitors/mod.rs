@@ -24,6 +24,7 @@ mod referrers;
 mod region_states;
 mod regions;
 mod rename;
+mod renamed_entry;
 pub(super) mod results;
 mod secrets;
 mod series;
@@ -53,6 +54,7 @@ pub(super) use patch::merge;
 pub(super) use prune::{Pruned, prune};
 pub(super) use references::unknown_parent;
 pub(super) use referrers::Referrers;
+pub(super) use renamed_entry::{NameList, rename_entry};
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()

@@ -53,6 +53,7 @@ pub(super) async fn invite(
     let act = Act { action: "invited", kind: "person", id: String::new(), name: &email, changes };
     audit::record(&mut tx, &caller, act).await?;
     let name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
+    let inviter = links::author(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
     let settings = api.shared.settings();
     let step = match methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
         true => "choose a password",
@@ -61,8 +62,8 @@ pub(super) async fn invite(
     tx.commit().await?;
     let path = format!("/ui/join#{token}");
     let lead = format!(
-        "You are invited to the organisation {name} in HyperVerge, which checks services from several \
-         places. Open the link within a week and {step}."
+        "{inviter} has invited you to the organisation {name} in HyperVerge, which checks services from \
+         several places. Open the link within a week and {step}."
     );
     let subject = "You are invited to HyperVerge";
     let mail = AccountMail { to: email.clone(), subject, lead, path: path.clone() };

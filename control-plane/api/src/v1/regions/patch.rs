@@ -3,19 +3,20 @@
 use crate::caller::Admin;
 use crate::from_stored::FromStored;
 use crate::input::{Id, JsonBody};
+use crate::resource::Context;
+use crate::v1::monitors::{NameList, rename_entry};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::changes;
-use hyperverge_control_core::notification::name_changes::rename_in;
-use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::monitors;
 use hyperverge_control_store::regions::{self, Region};
-use hyperverge_control_store::{Tx, monitors, states};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use serde_json::json;
+
+const REGIONS: NameList = ("regions", |spec| &mut spec.regions);
 
 /// Renames a region, or makes it private or public. Its agents and its history stay.
 #[utoipa::path(patch, path = "/regions/{id}", tag = "fleet", operation_id = "change_region",
@@ -53,7 +54,10 @@ pub(super) async fn patch(
                 "is the name of another region, perhaps a retired one",
             ));
         }
-        follow(&mut tx, &api.shared.keys, &caller, (&before.name, &after.name), now).await?;
+        let naming = monitors::naming_region(&mut tx, organisation, &before.name).await?;
+        let mut at = Context { tx: &mut tx, caller, now };
+        rename_entry(&mut at, &api.shared.keys, &naming, REGIONS, (&before.name, &after.name))
+            .await?;
         regions::rename(&mut tx, organisation, &before, &after.name, now).await?;
     }
     let fields = |region: &Region| json!({ "name": region.name, "private": region.is_private });
@@ -64,35 +68,4 @@ pub(super) async fn patch(
     tx.commit().await?;
     api.shared.wake.planner.notify_one();
     Ok(Json(FromStored::from_stored(after)))
-}
-
-/// Gives each monitor that names the region a revision with the new name.
-async fn follow(
-    tx: &mut Tx,
-    keys: &Keys,
-    caller: &Caller,
-    (from, to): (&str, &str),
-    now: i64,
-) -> Result<(), Problem> {
-    let organisation = caller.organisation;
-    let mut naming = monitors::naming_region(tx, organisation, from).await?;
-    // Bulk changes lock in this order too.
-    naming.sort_unstable();
-    for (id, name) in &naming {
-        let Some(monitor) = monitors::lock(tx, organisation, *id).await? else { continue };
-        let mut spec = monitor.whole_spec(keys, organisation).map_err(|_| {
-            Problem::conflict(format!(
-                "the secrets of {name} cannot be decrypted; enter them again"
-            ))
-        })?;
-        let before = json!({ "regions": spec.regions });
-        rename_in(&mut spec.regions, from, to);
-        monitors::replace(tx, keys, organisation, *id, monitor.revision + 1, &spec, now).await?;
-        let changes = changes(&before, &json!({ "regions": spec.regions }));
-        let act = Act { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
-        audit::record(tx, caller, act).await?;
-    }
-    Ok(states::lock(tx, organisation, naming.into_iter().map(|(id, _)| id).collect())
-        .await
-        .map(drop)?)
 }

@@ -1,0 +1,55 @@
+//! `POST /auth/invitation`: reads an invitation. The token is in the body, so that no log has it.
+
+use crate::input::JsonBody;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_control_core::people::Role;
+use hyperverge_control_services::auth::opaque;
+use hyperverge_control_store::links::{self, INVITATION};
+use hyperverge_control_store::organisations;
+use serde::{Deserialize, Serialize};
+
+/// Names an invitation.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct InvitationToken {
+    /// The token in the link of the invitation.
+    token: String,
+}
+
+/// What the invited person sees before they join.
+#[derive(Serialize, utoipa::ToSchema)]
+pub(super) struct InvitationDetails {
+    /// The invited address.
+    email: String,
+    role: Role,
+    /// The name of the organisation.
+    organisation: String,
+    /// The address of the person who invited, also through one of their API tokens.
+    #[schema(required = false)]
+    invited_by: Option<String>,
+}
+
+pub(super) fn gone() -> Problem {
+    Problem::gone("this invitation is used, withdrawn or expired; ask for another one")
+}
+
+/// Returns who has invited whom. The invitation stays usable.
+#[utoipa::path(post, path = "/auth/invitation", tag = "auth", operation_id = "read_invitation", security(()),
+    request_body = InvitationToken,
+    responses((status = 200, body = InvitationDetails), (status = 410, description = "The invitation is used, withdrawn or expired")))]
+pub(super) async fn read(
+    State(api): State<Api>,
+    body: JsonBody,
+) -> Result<Json<InvitationDetails>, Problem> {
+    let InvitationToken { token } = body.read()?;
+    let hash = opaque::LINK.hash_of(&token).ok_or_else(gone)?;
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let link = links::find(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
+    let invited_by = links::author(&mut tx, &link).await?;
+    let organisation =
+        organisations::name(&mut tx, link.organisation_id).await?.unwrap_or_default();
+    Ok(Json(InvitationDetails { email: link.email, role: link.role, organisation, invited_by }))
+}

@@ -1,0 +1,109 @@
+//! What names a channel: monitors, routes and objectives. They follow its rename, and prevent its deletion.
+//!
+//! Alerts, waiting notifications and dead letters have the channel's id, so a rename does not concern them.
+
+use crate::Problem;
+use crate::resource::{self, Context};
+use crate::v1::monitors::{NameList, rename_entry};
+use hyperverge_api_types as types;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::notification::name_changes::rename_in;
+use hyperverge_control_core::objective::ObjectiveSpec;
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::definitions::Spec;
+use hyperverge_control_store::routes::{self, ROUTES};
+use hyperverge_control_store::{StoreError, Tx, monitors, objectives, references};
+use uuid::Uuid;
+
+const NOTIFY: NameList = ("notify", |spec| &mut spec.notify);
+
+/// How many names a refusal lists.
+const SHOWN: usize = 5;
+
+/// The ids and names of all that names one channel.
+struct References {
+    monitors: Vec<(Uuid, String)>,
+    routes: Vec<(Uuid, String)>,
+    objectives: Vec<(Uuid, String)>,
+}
+
+impl References {
+    async fn to(tx: &mut Tx, organisation: Uuid, channel: &str) -> Result<Self, StoreError> {
+        Ok(Self {
+            monitors: monitors::naming_channel(tx, organisation, channel).await?,
+            routes: routes::naming_channel(tx, organisation, channel).await?,
+            objectives: objectives::naming_channel(tx, organisation, channel).await?,
+        })
+    }
+}
+
+/// Returns an error if anything names the channel, because that would notify nobody.
+pub(super) async fn require_none(tx: &mut Tx, channel: &Channel) -> Result<(), Problem> {
+    let References { monitors, routes, objectives } =
+        References::to(tx, channel.organisation_id, &channel.name).await?;
+    for (kind, found) in [("monitors", monitors), ("routes", routes), ("objectives", objectives)] {
+        if !found.is_empty() {
+            let names = Vec::from_iter(found.into_iter().take(SHOWN).map(|(_, name)| name));
+            let names = names.join(", ");
+            let detail = format!("{kind} name this channel, so it cannot be deleted: {names}");
+            return Err(Problem::conflict(detail));
+        }
+    }
+    Ok(())
+}
+
+/// Locks the channel that is to have this name. For a rename, it first locks what names the channel,
+/// because an edit of those locks in this order too.
+pub(super) async fn lock(
+    tx: &mut Tx,
+    organisation: Uuid,
+    id: Uuid,
+    name: Option<&str>,
+) -> Result<Channel, Problem> {
+    let present = channels::get(tx, organisation, id).await?;
+    if let Some(present) = present.filter(|it| name.is_some_and(|name| name != it.name)) {
+        let found = References::to(tx, organisation, &present.name).await?;
+        for (id, _) in found.routes {
+            ROUTES.lock(tx, organisation, id).await?;
+        }
+        let ids = found.monitors.into_iter().map(|(id, _)| id).collect();
+        monitors::lock_all(tx, organisation, ids).await?;
+        for (id, _) in found.objectives {
+            ObjectiveSpec::TABLE.lock(tx, organisation, id).await?;
+        }
+    }
+    super::locked(tx, organisation, id).await
+}
+
+/// Puts the new name of a locked channel wherever `from` stands. Each changed resource gets a
+/// revision and an entry in the audit log, and keeps its source.
+pub(super) async fn follow_rename(
+    at: &mut Context<'_>,
+    keys: &Keys,
+    from: &str,
+    channel: &Channel,
+) -> Result<(), Problem> {
+    let (organisation, to) = (channel.organisation_id, channel.name.as_str());
+    let found = References::to(at.tx, organisation, from).await?;
+    rename_entry(at, keys, &found.monitors, NOTIFY, (from, to)).await?;
+    for (id, _) in found.routes {
+        let Some(before) = ROUTES.lock(at.tx, organisation, id).await? else { continue };
+        let mut row = before.clone();
+        rename_in(&mut row.route.channels, from, to);
+        for step in &mut row.route.escalate {
+            rename_in(&mut step.channels, from, to);
+        }
+        resource::save::<types::Route>(at, before, row).await?;
+    }
+    for (id, _) in found.objectives {
+        let Some(before) = ObjectiveSpec::TABLE.lock(at.tx, organisation, id).await? else {
+            continue;
+        };
+        let mut row = before.clone();
+        rename_in(&mut row.spec.notify, from, to);
+        resource::save::<types::Objective>(at, before, row).await?;
+    }
+    let subject = (SubjectKind::Channel, channel.id);
+    Ok(references::rename_subject(at.tx, organisation, subject, to).await?)
+}

@@ -1,0 +1,46 @@
+//! Makes the lists of monitors follow the rename of a region or a channel.
+
+use crate::Problem;
+use crate::resource::Context;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::notification::name_changes::rename_in;
+use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::{monitors, states};
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::json;
+use uuid::Uuid;
+
+/// A list of names in a specification, with its field.
+pub(in crate::v1) type NameList = (&'static str, fn(&mut MonitorSpec) -> &mut Vec<String>);
+
+/// Gives each of the monitors `naming` a revision that has the new name in its list.
+pub(in crate::v1) async fn rename_entry(
+    at: &mut Context<'_>,
+    keys: &Keys,
+    naming: &[(Uuid, String)],
+    (field, list): NameList,
+    (from, to): (&str, &str),
+) -> Result<(), Problem> {
+    let organisation = at.caller.organisation;
+    let ids: Vec<Uuid> = naming.iter().map(|(id, _)| *id).collect();
+    let locked = monitors::lock_all(at.tx, organisation, ids.clone()).await?;
+    // The correlator waits for these locks, so it never compares an old name with a new one.
+    states::lock(at.tx, organisation, ids).await?;
+    for (id, name) in &locked {
+        let Some(monitor) = monitors::get(at.tx, organisation, *id).await? else { continue };
+        let mut spec = monitor.whole_spec(keys, organisation).map_err(|_| {
+            Problem::conflict(format!(
+                "the secrets of {name} cannot be decrypted; enter them again"
+            ))
+        })?;
+        let before = json!({ field: list(&mut spec) });
+        rename_in(list(&mut spec), from, to);
+        let changes = changes(&before, &json!({ field: list(&mut spec) }));
+        let revision = monitor.revision + 1;
+        monitors::replace(at.tx, keys, organisation, *id, revision, &spec, at.now).await?;
+        let act = Act { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
+        audit::record(at.tx, &at.caller, act).await?;
+    }
+    Ok(())
+}
