@@ -5,7 +5,9 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
 #[test]
 fn every_monitor_in_the_documentation_is_accepted() {
-    for name in ["monitors", "checks", "assertions", "apis"] {
+    for name in
+        ["reference/monitors", "reference/checks", "reference/assertions", "guides/monitor-an-api"]
+    {
         let text = page(name);
         let mut examples = blocks(&text, "json").peekable();
         assert!(examples.peek().is_some(), "{name}.md shows none");
@@ -18,7 +20,7 @@ fn every_monitor_in_the_documentation_is_accepted() {
 
 #[test]
 fn every_kind_is_documented() {
-    let text = page("checks");
+    let text = page("reference/checks");
     for kind in Kind::ALL.map(Kind::as_str) {
         assert!(text.contains(&format!("`{kind}`")), "{kind}");
     }
@@ -26,7 +28,7 @@ fn every_kind_is_documented() {
 
 #[test]
 fn every_assertion_in_the_documentation_is_accepted() {
-    let text = page("assertions");
+    let text = page("reference/assertions");
     // No agent checks a job, so it has nothing to assert.
     for kind in Kind::ALL.into_iter().filter(|kind| *kind != Kind::Heartbeat) {
         let word = format!("`{}`", kind.as_str());
@@ -48,7 +50,7 @@ fn every_assertion_in_the_documentation_is_accepted() {
 /// A new fact must be documented.
 #[test]
 fn every_name_of_an_expression_is_documented() {
-    let text = page("assertions");
+    let text = page("reference/assertions");
     for name in hyperverge_protocol::expression::names() {
         assert!(text.contains(&format!("`{name}`")), "{name}");
     }

@@ -18,7 +18,7 @@ from harness.http_servers import PATH, Servers
 from .case import DEADLINE, IS_CAMPAIGN
 from .shell import ShellCase
 
-MANUAL = Path(__file__).parents[3] / "docs/deployments.md"
+MANUAL = Path(__file__).parents[3] / "docs/guides/deployments.md"
 REGIONS = ("eu", "us", "asia")
 GATE_MONITORS = 200 if IS_CAMPAIGN else 30
 GATE_GOAL = 15

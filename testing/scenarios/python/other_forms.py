@@ -1,4 +1,4 @@
-"""The API reads more forms of a value than its document shows: `docs/monitors.md` lists them.
+"""The API reads more forms of a value than its document shows: `docs/reference/monitors.md` lists them.
 
 `is_other_form` says whether a body that breaks its schema is such a form of a valid one.
 """
