@@ -76,6 +76,11 @@ notifications: ## typical notifications, as the simulator's test data and the ma
 	cargo run --locked --quiet --bin hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into testing/simulator/tests/notifications
 	for page in docs/reference/notifications/*.md; do mv "testing/simulator/tests/notifications/$${page##*/}" "$$page" || exit; done
 
+.PHONY: commands
+commands: ## the list of commands in docs/reference/commands.md, from the help of the programs
+	cargo build --locked --workspace --bins
+	$${CARGO_TARGET_DIR:-target}/debug/hyperverge-e2e commands $${CARGO_TARGET_DIR:-target}/debug
+
 .PHONY: audit
 audit: ## dependencies: bans, licences, sources, and advisories where their database can be had
 	scripts/audit

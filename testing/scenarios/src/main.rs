@@ -1,4 +1,5 @@
-//! `hyperverge-e2e`: scenarios with the programs of another version, for `scripts/campaigns/released`.
+//! `hyperverge-e2e`: scenarios with the programs of another version, for `scripts/campaigns/released`,
+//! and the list of commands for the manual.
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};
@@ -36,6 +37,8 @@ enum Command {
     },
     /// Print the subcommands and flags of the programs in FOLDER.
     Flags { folder: PathBuf },
+    /// Write the commands of the programs in FOLDER into the manual.
+    Commands { folder: PathBuf },
 }
 
 #[tokio::main]
@@ -45,6 +48,9 @@ async fn main() -> Result<()> {
         Command::Upgrade { released, format } => upgrade::upgrade(&released, format).await,
         Command::Record { released, folder, postgres, format } => {
             record(&released, &folder, postgres, format).await
+        }
+        Command::Commands { folder } => {
+            Ok(std::fs::write(contract::COMMANDS_PAGE, contract::commands_page(&folder)?)?)
         }
         Command::Flags { folder } => {
             for line in contract::command_lines(&folder)? {

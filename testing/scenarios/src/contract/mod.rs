@@ -1,8 +1,10 @@
 //! Names that users rely on, as lines that two versions can be compared by.
 
 mod command_line;
+mod command_list;
 mod openapi;
 mod schema;
 
 pub use command_line::command_lines;
+pub use command_list::{COMMANDS_PAGE, commands_page};
 pub use openapi::removals;

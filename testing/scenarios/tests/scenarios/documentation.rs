@@ -5,7 +5,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{Seen, until};
-use hyperverge_e2e::{Bed, Setup, variable};
+use hyperverge_e2e::{Bed, Setup, contract, variable};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -35,6 +35,15 @@ async fn every_command_in_the_documentation_works() -> Result<()> {
     }
     ensure!(failed.is_empty(), "{}", failed.join("\n\n"));
     bed.finish_after_faults().await
+}
+
+#[test]
+fn the_reference_lists_every_command() -> Result<()> {
+    let today = contract::commands_page(Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?))?;
+    let page = std::fs::read_to_string(contract::COMMANDS_PAGE)?;
+    let differs = today.lines().find(|line| !page.contains(line));
+    ensure!(page == today, "the list is not current (first: {differs:?}); run `make commands`");
+    Ok(())
 }
 
 /// What the pages take for granted. A page may delete it, and the next one finds it again.
@@ -108,8 +117,12 @@ async fn run(bed: &Bed, token: &str, commands: &str) -> Result<()> {
 fn pages() -> Result<Vec<(PathBuf, String)>> {
     let root = Path::new(ROOT);
     let mut pages = vec![root.join("README.md")];
-    for entry in std::fs::read_dir(root.join("docs"))? {
-        pages.push(entry?.path());
+    let mut folders = vec![root.join("docs")];
+    while let Some(folder) = folders.pop() {
+        for entry in std::fs::read_dir(folder)? {
+            let path = entry?.path();
+            if path.is_dir() { &mut folders } else { &mut pages }.push(path);
+        }
     }
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages.sort();

@@ -6,6 +6,7 @@
 //! failing, then a line in [`RULES`].
 
 mod architecture;
+mod fields;
 mod file_length;
 mod file_names;
 mod ignored_tests;
@@ -31,7 +32,7 @@ const PURE_CRATES: [&str; 4] = ["protocol", "api-types", "control-plane/core", "
 type Check = fn(&Tree) -> Vec<Finding>;
 
 /// Every rule, by the name that its findings carry.
-pub(crate) const RULES: [(&str, Check); 12] = [
+pub(crate) const RULES: [(&str, Check); 13] = [
     ("file-length", file_length::check),
     ("file-names", file_names::check),
     ("module-head", module_head::check),
@@ -44,6 +45,7 @@ pub(crate) const RULES: [(&str, Check); 12] = [
     ("migrations", migrations::check),
     ("metric-names", metric_names::check),
     ("runbooks", runbooks::check),
+    ("fields", fields::check),
 ];
 
 /// One broken rule at one place.

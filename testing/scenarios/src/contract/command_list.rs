@@ -1,0 +1,47 @@
+//! The list of commands in the manual, from the help of the programs.
+
+use anyhow::{Context, Result};
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::path::Path;
+use std::process::Command;
+
+/// The page that has the list between its marks.
+pub const COMMANDS_PAGE: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
+const MARKS: (&str, &str) = ("<!-- commands -->\n", "<!-- /commands -->");
+
+/// The text of [`COMMANDS_PAGE`] with the commands of the programs in `folder`.
+///
+/// # Errors
+/// If a program does not run, or the page lacks a mark.
+pub fn commands_page(folder: &Path) -> Result<String> {
+    let page = std::fs::read_to_string(COMMANDS_PAGE)?;
+    let (before, rest) = page.split_once(MARKS.0).context("the mark before the commands")?;
+    let (_, after) = rest.split_once(MARKS.1).context("the mark after the commands")?;
+    Ok([before, MARKS.0, &list(folder)?, "\n", MARKS.1, after].concat())
+}
+
+fn list(folder: &Path) -> Result<String> {
+    let lines = super::command_lines(folder)?;
+    let mut programs: BTreeMap<&str, BTreeMap<&str, Vec<String>>> = BTreeMap::new();
+    for line in lines.iter().filter(|line| !line.contains(" -") && !line.contains(" argument ")) {
+        let mut words = line.splitn(3, ' ');
+        if let (Some(program), Some(command)) = (words.next(), words.next()) {
+            let subcommands = programs.entry(program).or_default().entry(command).or_default();
+            subcommands.extend(words.next().map(|name| format!("`{name}`")));
+        }
+    }
+    let mut list = String::new();
+    for (program, commands) in programs {
+        writeln!(list, "\n## {program}\n")?;
+        for (command, subcommands) in commands {
+            let help = Command::new(folder.join(program)).args([command, "-h"]).output()?;
+            let help = String::from_utf8(help.stdout)?;
+            let summary = help.lines().next().unwrap_or_default().trim_end_matches('.');
+            let colon = if subcommands.is_empty() { "" } else { ": " };
+            writeln!(list, "- **`{command}`** {summary}{colon}{}.", subcommands.join(", "))?;
+        }
+    }
+    Ok(list)
+}

@@ -1,0 +1,116 @@
+//! The manual names each field of the resources in `docs/openapi.json`.
+
+use std::collections::BTreeSet;
+
+use pulldown_cmark::{Event, Parser};
+use serde_json::Value;
+
+use super::{Finding, Tree};
+
+const DOCUMENT: &str = "docs/openapi.json";
+
+/// Each schema, and the pages that describe its fields, or its values if it is a list of words.
+const PAGES: &[(&str, &[&str])] = &[
+    ("MonitorSpec", &["docs/reference/monitors.md", "docs/reference/checks.md"]),
+    ("NewNamedSecret", &["docs/guides/secrets.md"]),
+    ("ImportRequest", &["docs/reference/imports.md"]),
+];
+
+/// Every resource has them, and `docs/reference/api.md` describes them once.
+const COMMON: [&str; 2] = ["id", "revision"];
+/// The description of a field that only answers have.
+const IGNORED: &str = "Ignored in requests.";
+
+pub(super) fn check(tree: &Tree) -> Vec<Finding> {
+    check_pages(tree, PAGES)
+}
+
+fn check_pages(tree: &Tree, table: &[(&str, &[&str])]) -> Vec<Finding> {
+    let Some(text) = tree.text(DOCUMENT) else { return Vec::new() };
+    let document: Value = serde_json::from_str(text).unwrap_or_default();
+    let schemas = &document["components"]["schemas"];
+    let mut findings = Vec::new();
+    for (name, pages) in table {
+        let schema = &schemas[name];
+        let values = schema["enum"].as_array().into_iter().flatten();
+        let mut wanted = values.filter_map(Value::as_str).collect();
+        collect_fields(schema, schemas, &mut BTreeSet::new(), &mut wanted);
+        if wanted.is_empty() {
+            findings.push(Finding::of(DOCUMENT, format!("has no schema {name} with fields")));
+        }
+        let named: BTreeSet<String> =
+            pages.iter().filter_map(|page| tree.text(page)).flat_map(words_in_code).collect();
+        let missing = wanted.into_iter().filter(|it| !named.contains(*it) && !COMMON.contains(it));
+        let page = pages.first().unwrap_or(&DOCUMENT);
+        findings.extend(missing.map(|it| Finding::of(page, format!("lacks `{it}` of {name}"))));
+    }
+    findings
+}
+
+/// The fields of `schema` at every depth. `followed` has the references that are done.
+fn collect_fields<'a>(
+    schema: &'a Value,
+    schemas: &'a Value,
+    followed: &mut BTreeSet<&'a str>,
+    fields: &mut BTreeSet<&'a str>,
+) {
+    let mut parts: Vec<&Value> =
+        ["items", "additionalProperties"].into_iter().filter_map(|key| schema.get(key)).collect();
+    for key in ["allOf", "anyOf", "oneOf"] {
+        parts.extend(schema[key].as_array().into_iter().flatten());
+    }
+    if let Some(name) = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next())
+        && followed.insert(name)
+    {
+        parts.push(&schemas[name]);
+    }
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        if field["description"] != IGNORED {
+            fields.insert(name);
+            parts.push(field);
+        }
+    }
+    for part in parts {
+        collect_fields(part, schemas, followed, fields);
+    }
+}
+
+/// The words in code spans. A block of code does not count, because an example explains nothing.
+fn words_in_code(page: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    for event in Parser::new(page) {
+        if let Event::Code(code) = event {
+            let parts = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            words.extend(parts.map(str::to_owned));
+        }
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SCHEMAS: &str = r##"{"components": {"schemas": {
+        "Job": {"properties": {"id": {}, "name": {}, "state": {"description": "Ignored in requests."},
+            "steps": {"items": {"$ref": "#/components/schemas/Step"}}}},
+        "Step": {"oneOf": [{"properties": {"send": {}, "wait": {}}}]},
+        "Kind": {"enum": ["http", "tcp"]}}}}"##;
+
+    fn messages(schema: &str, page: &str) -> Vec<String> {
+        let tree = Tree::of(&[(DOCUMENT, SCHEMAS), ("a.md", page)]);
+        check_pages(&tree, &[(schema, &["a.md"])]).into_iter().map(|it| it.message).collect()
+    }
+
+    #[test]
+    fn a_nested_field_outside_code_spans_is_found() {
+        let page = "`name` and `steps.send` wait.\n\n```yaml\nwait: 1s\n```\n";
+        assert_eq!(messages("Job", page), ["lacks `wait` of Job"]);
+    }
+
+    #[test]
+    fn a_missing_value_and_a_missing_schema_are_found() {
+        assert_eq!(messages("Kind", "`http`"), ["lacks `tcp` of Kind"]);
+        assert_eq!(messages("Gone", ""), ["has no schema Gone with fields"]);
+    }
+}
