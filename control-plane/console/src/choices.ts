@@ -13,11 +13,13 @@ export const slug = (text: string): string => text.toLowerCase().split(/[\s._-]+
 export const named = (options: readonly Option[], text: string): Option | undefined =>
   options.find(({ value }) => value === text) ?? options.find(({ value }) => value.toLowerCase() === text.toLowerCase());
 
-/** The options that contain every word of `text`. The one that it names comes first. */
+/** The options that contain every word of `text`. The one that it names comes first, and those found by their note last. */
 export function matching(options: readonly Option[], text: string): Option[] {
   const words = text.toLowerCase().split(/[\s=-]+/);
   const exact = named(options, text);
   const others = options.filter((option) => option !== exact && words.every((word) => `${option.value} ${option.note ?? ""}`.toLowerCase().includes(word)));
+  const rank = ({ value }: Option): number => (value.toLowerCase().startsWith(text.toLowerCase()) ? 0 : words.every((word) => value.toLowerCase().includes(word)) ? 1 : 2);
+  others.sort((a, b) => rank(a) - rank(b));
   return exact ? [exact, ...others] : others;
 }
 

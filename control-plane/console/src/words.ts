@@ -22,7 +22,7 @@ const MANAGER: Record<string, string> = { vault: "Vault", aws: "AWS Secrets Mana
 /** What an incident is about. The subject of the kind `secret` is a secret manager, and that of `latency` a region. */
 export function subjectName({ kind, name }: { kind: string; name: string }): string {
   if (kind === "latency") return `Latency in ${name}`;
-  if (kind === "objective") return `Objective ${name}`;
+  if (kind === "objective") return `SLO ${name}`;
   return kind === "secret" ? `Secrets from ${MANAGER[name] ?? name}` : name;
 }
 

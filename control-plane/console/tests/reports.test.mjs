@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { budgetBadge, byBudget, exactPercent } = (await runnerImport("./src/reports/budget.ts")).module;
+globalThis.localStorage = { getItem: () => null };
+const { budgetBadge, budgetText, byBudget, exactPercent } = (await runnerImport("./src/reports/budget.ts")).module;
 const { periodQuery, recentMonths } = (await runnerImport("./src/reports/period.ts")).module;
 
 const objective = (status, left, more) => ({ name: status, target: 99.9, state: { budget: { status, left, achieved: 0.999 }, monitors: 2, monitors_without_data: 0, ...more } });
@@ -33,4 +34,11 @@ test("a period includes its last day", () => {
 
 test("the months before the 31st include the short ones", () => {
   assert.deepEqual(recentMonths("2027-03-31").slice(0, 4), ["2027-03", "2027-02", "2027-01", "2026-12"]);
+});
+
+test("a budget says what the target allows, and why it is small while the window lacks data", () => {
+  const text = (bad_seconds, days, status) =>
+    budgetText({ target: 99.9, window: "30d", state: { budget: { status, left: 0, bad_seconds, good_seconds: days * 86_400 - bad_seconds, allowed_seconds: days * 86.4 } } });
+  assert.equal(text(2280, 7, "missed"), "The target of 99.9% allows 10 min in the 7 d with data. It was down for 38 min. The budget is used up.");
+  assert.equal(text(600, 30, "met"), "The target of 99.9% allows 43 min in this window. It was down for 10 min.");
 });

@@ -9,7 +9,7 @@ const { runnerImport } = await import(createRequire(join(MODULES, "x.js")).resol
 const load = async (file) => (await runnerImport(join(MODULES, "src/monitor-form", file), { root: MODULES })).module;
 export const { SECTIONS } = await load("fields/index.ts");
 const { getOption, isOf, setOption } = await load("option.ts");
-const { placeholderOf, read } = await load("text.ts");
+const { exampleOf, read, write } = await load("text.ts");
 
 const pem = execFileSync("openssl", "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -keyout -".split(" "), { encoding: "utf8", stdio: "pipe" });
 const [key, certificate] = pem.split(/(?=-----BEGIN)/);
@@ -38,7 +38,7 @@ function sample(option, kind, variant, unused) {
   if (as === "several") return choices.map(([word]) => word);
   if (choices) return choices.at(at === "step" ? variant : at.endsWith("auth") ? variant + 1 : -1)[0];
   if (["rows", "pairs", "headers"].includes(as)) return option.example;
-  const value = read(placeholderOf(option)?.replace(/^e\.g\. /, "") ?? "some-text", as);
+  const value = read(write(option.usual, as) || exampleOf(option) || "some-text", as);
   return at === "name" || at === "step.name" ? `${value}-${kind}-${variant}` : value;
 }
 

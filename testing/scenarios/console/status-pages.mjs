@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { BASE, WITHIN, browser, finish, inspect, inspectBothSizes, open, openAs } from "./browser.mjs";
-import { pressAndAgree } from "./steps.mjs";
+import { pressAndAgree, typeExamples } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
 const PUBLIC = `${BASE}/status/store`;
@@ -34,10 +34,7 @@ async function typeHint(scope, label) {
 
 async function typePlaceholders(scope) {
   await scope.locator("main form").waitFor(WITHIN);
-  for (const input of await scope.locator("main form [placeholder]").all()) {
-    await input.clear();
-    await input.pressSequentially(await input.getAttribute("placeholder"));
-  }
+  await typeExamples(scope.locator("main form"));
 }
 
 async function submit(scope, name) {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { gzipSync } from "node:zlib";
 import { BASE, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
-import { call, list, pick, press, pressAndAgree, type } from "./steps.mjs";
+import { call, list, pick, press, pressAndAgree, type, typeExamples } from "./steps.mjs";
 
 const received = [];
 const receiver = createServer((request, response) => {
@@ -33,7 +33,7 @@ async function channelExamplesAreAccepted(page) {
   const form = page.locator("main form");
   for (const kind of await form.getByRole("group", { name: "Kind" }).getByRole("button").all()) {
     await kind.click();
-    for (const field of await form.locator("[placeholder]").all()) await field.fill(await field.getAttribute("placeholder"));
+    await typeExamples(form);
     await form.getByLabel(/^Name/).fill("");
     const answered = page.waitForResponse((response) => response.request().method() === "POST");
     await press(form, "Add");
@@ -88,10 +88,8 @@ async function createRoute(page) {
   await press(form, "Add a step");
   await pick(form, "Also notify", "mana");
   await press(form, "Add a period");
-  for (const field of await form.locator("[placeholder]").all()) {
-    await field.clear();
-    await field.pressSequentially(await field.getAttribute("placeholder"));
-  }
+  await form.getByLabel("Time zone").clear();
+  await typeExamples(form);
   await press(form, "Create route");
   await form.locator(".picker.refused input:focus").clear();
   assert.deepEqual(await list("/routes"), [], "a label that was not taken stops the form");
@@ -118,11 +116,11 @@ async function changeRoute(page) {
   }
   await type(form, /^Name/, "payments");
   await submit(form, "Save");
-  await line(page, "payments").getByText("after 1h: managers").waitFor();
+  await line(page, "payments").getByText("after 1 h: managers").waitFor();
   await page.getByText("Who would be notified?").click();
   await pick(page, "Monitor", "shop");
   await press(page, "Ask");
-  await page.getByText("payments matches: on-call; after 1h: managers").waitFor();
+  await page.getByText("payments matches: on-call; after 1 h: managers").waitFor();
   await inspectBothSizes(page, "route-test");
 }
 
@@ -152,7 +150,7 @@ async function changeMany(page) {
   }
   await press(bar, "Change…");
   await press(bar, "Interval");
-  await type(bar, "Check every", await bar.getByLabel("Check every").getAttribute("placeholder"));
+  await typeExamples(bar);
   await submit(bar.locator("form"), "Change 2 monitors");
   const { regions, notify, labels = {} } = await call("GET", "/monitors/blog");
   assert.deepEqual([regions, notify, labels], [["eu-west"], ["managers", "on-call"], {}]);

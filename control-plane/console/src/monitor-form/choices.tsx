@@ -4,7 +4,7 @@ import { Field } from "../parts/form";
 import { type ControlProps, Group } from "./control";
 
 export const Switch = ({ option, value, problems, change }: ControlProps): JSX.Element => (
-  <Group rule={Object.values(problems)[0]} hint={option.hint}>
+  <Group subject={option.label} rule={Object.values(problems)[0]} hint={option.hint}>
     <label><input type="checkbox" checked={Boolean(value ?? option.usual)} onChange={(event) => change(event.currentTarget.checked)} /> {option.label}</label>
   </Group>
 );

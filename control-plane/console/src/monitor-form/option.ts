@@ -22,6 +22,8 @@ export interface Option {
   kinds?: readonly Kind[];
   /** What the API takes if the field is empty. */
   usual?: unknown;
+  /** Says in words what applies if the field is empty, where `usual` has no value for that. */
+  empty?: string;
   example?: unknown;
   hint?: string;
   choices?: readonly Choice[];

@@ -6,7 +6,6 @@ import { Field } from "../parts/form";
 import { SecretInput } from "../parts/secret-hint";
 import { type ControlProps, Group } from "./control";
 import { isSame } from "./option";
-import { asExample } from "./text";
 import { selectMarker } from "./typed";
 
 /** In a list, the name is empty. */
@@ -38,22 +37,22 @@ export function Rows({ option: { at, as, label, hint, example }, value, problems
   const fields = rows.map((row) => (isList ? `${at}[${rows.filter(isFilled).indexOf(row)}]` : `${at}.${isFilled(row) ? row[0].trim() : " "}`));
   const [sample] = rowsOf(example, isList);
   return (
-    <Group label={label} hint={hint} rule={Object.entries(problems).find(([field]) => !fields.includes(field))?.[1]}>
+    <Group label={label} hint={isList ? hint : `A name and its value in each row. ${hint ?? ""}`} example={sample?.filter(Boolean).join(": ")} rule={Object.entries(problems).find(([field]) => !fields.includes(field))?.[1]}>
       {[...rows.entries()].map(([place, row]) => {
         const [name, text] = row;
         const [title, field] = [`${label} ${place + 1}`, fields[place] ?? ""];
         const repeated = isFilled(row) && fields.indexOf(field) < place ? REPEATED : "";
         const setText = (next: string): void => input(rows.with(place, [name, next]));
         return (
-          <Group key={place} rule={repeated || problems[field]}>
+          <Group key={place} subject={title} rule={repeated || problems[field]}>
             <div class={isList ? "entry" : "entry pair"} onFocusIn={selectMarker}>
               {!isList && (
                 <input ref={(element) => element?.setCustomValidity(repeated)} aria-label={`${title}: key`} spellcheck={false} autocapitalize="off"
-                  placeholder={asExample(sample?.[0])} value={name} onInput={(event) => input(rows.with(place, [event.currentTarget.value, text]))} />
+                  value={name} onInput={(event) => input(rows.with(place, [event.currentTarget.value, text]))} />
               )}
               {as === "headers" && SECRET_NAME.test(name) ? <Field label={`${title}: value`} name={field}><SecretInput value={text} change={setText} /></Field> : (
                 <textarea rows={1} aria-label={isList ? title : `${title}: value`} spellcheck={false} autocapitalize="off"
-                  placeholder={asExample(sample?.[1])} value={text} onInput={(event) => setText(event.currentTarget.value)} onKeyDown={toNextRow} />
+                  value={text} onInput={(event) => setText(event.currentTarget.value)} onKeyDown={toNextRow} />
               )}
               <button type="button" class="button square" title={`Remove ${title.toLowerCase()}`} disabled={place === rows.length - 1} onClick={() => input(rows.toSpliced(place, 1))}>
                 <X aria-hidden="true" />

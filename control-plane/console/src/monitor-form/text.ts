@@ -35,8 +35,4 @@ export function write(value: unknown, as: Shape = "word"): string {
   return Array.isArray(value) ? value.join(", ") : String(value);
 }
 
-/** An example is marked, so that nobody takes it for a limit that holds. */
-export const asExample = (text: string | undefined): string | undefined => (text ? `e.g. ${text}` : undefined);
-
-export const placeholderOf = ({ usual, example, as }: Option): string | undefined =>
-  write(usual, as) || asExample(as === "json" ? JSON.stringify(example) : write(example, as));
+export const exampleOf = ({ example, as }: Option): string => (as === "json" ? (JSON.stringify(example) ?? "") : write(example, as));

@@ -6,7 +6,7 @@ import { lazy } from "../parts/lazy";
 import { SecretInput } from "../parts/secret-hint";
 import { type ControlProps, Group } from "./control";
 import { isSame } from "./option";
-import { placeholderOf, read, write } from "./text";
+import { exampleOf, read, write } from "./text";
 
 export const CodeEditor = lazy(async () => (await import("./code-editor")).CodeEditor);
 
@@ -33,10 +33,11 @@ export function Typed({ option, scope, value, problems, change }: ControlProps):
   const leave = (): void => {
     if (complete && complete(text.trim()) !== text) input(complete(text.trim()));
   };
-  const placeholder = option.suggest?.(scope) || placeholderOf(option);
+  const placeholder = option.suggest?.(scope) || write(option.usual, as) || option.empty;
+  const example = option.usual === undefined ? exampleOf(option) : undefined;
   const hint = text === MARKER ? "Stored. Type to replace it." : option.hint;
   if (as === "code" || as === "json") {
-    return <Group label={label} rule={Object.values(problems)[0]} hint={hint}><div class="code"><CodeEditor label={label} placeholder={placeholder} value={text} change={input} /></div></Group>;
+    return <Group label={label} rule={Object.values(problems)[0]} hint={hint} example={example}><div class="code"><CodeEditor label={label} placeholder={placeholder} value={text} change={input} /></div></Group>;
   }
   const shared = { "aria-label": label, spellcheck: false, autocomplete: "off", autocapitalize: "off", placeholder, value: text } as const;
   const plain = hasLines.current
@@ -44,7 +45,7 @@ export function Typed({ option, scope, value, problems, change }: ControlProps):
     : <input {...shared} inputMode={as === "number" ? "numeric" : undefined} onInput={(event) => input(event.currentTarget.value)} />;
   return (
     <div role="none" onFocusIn={selectMarker} onFocusOut={leave} onKeyDown={(event) => event.key === "Enter" && leave()}>
-      <Field label={label} name={at} also={also} problems={problems} hint={hint}>
+      <Field label={label} name={at} also={also} problems={problems} hint={hint} example={example}>
         {as === "secret" ? <SecretInput value={text} change={input} placeholder={placeholder} /> : plain}
       </Field>
     </div>

@@ -1,4 +1,5 @@
 // Silences and maintenance windows: what suppresses notifications, now, later and before.
+import { BellOff, Wrench } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
@@ -6,15 +7,15 @@ import { useAll } from "../api/load";
 import { may } from "../api/me";
 import { labelTexts } from "../choices";
 import { Action } from "../parts/form";
-import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
 import { Matches } from "../parts/pickers";
 import { inWords } from "../parts/repeats";
 import { type Suppression, SuppressionForm, isWindow, textOf } from "../parts/suppression-form";
-import { full, span } from "../time";
+import { duration, full, span } from "../time";
+import "./maintenance.css";
 
-const STATES = [["active", "Now"], ["pending", "Upcoming"], ["expired", "Over"]] as const;
-const MAX_OVER = 100;
+const STATES = [["active", "Now"], ["pending", "Upcoming"], ["expired", "Past"]] as const;
+const MAX_PAST = 100;
 const RELOAD_SECONDS = 15;
 
 const lastEnd = (one: Suppression): string => (isWindow(one) && one.repeats?.until) || one.ends_at;
@@ -22,11 +23,13 @@ const lastEnd = (one: Suppression): string => (isWindow(one) && one.repeats?.unt
 /** When one is or will be. */
 function times(one: Suppression): string {
   if (isWindow(one) && one.repeats) {
-    if (one.state === "expired") return `${inWords(one.repeats)}, until ${full(lastEnd(one))}`;
+    const rule = `${inWords(one.repeats)}, for ${duration(`${Date.parse(one.ends_at) - Date.parse(one.starts_at)}ms`)}`;
+    if (one.state === "expired") return `${rule}, until ${full(lastEnd(one))}`;
     const next = one.next_starts_at ?? (Date.parse(one.starts_at) > now() ? one.starts_at : undefined);
-    return inWords(one.repeats) + (next ? `, ${one.state === "active" ? "since" : "next"} ${full(next)}` : "");
+    return rule + (next ? `, ${one.state === "active" ? "since" : "next on"} ${full(next)}` : "");
   }
-  return one.state === "active" ? `ends in ${span(Date.parse(one.ends_at) - now())}` : `${full(one.starts_at)} to ${full(one.ends_at)}`;
+  if (one.state === "active") return `ends in ${span(Date.parse(one.ends_at) - now())}`;
+  return `${full(one.starts_at)}, for ${span(Date.parse(one.ends_at) - Date.parse(one.starts_at))}`;
 }
 
 export function Maintenance(): JSX.Element {
@@ -43,12 +46,18 @@ export function Maintenance(): JSX.Element {
   const error = silences.error || windows.error;
   return (
     <Page title="Maintenance">
-      {may("editor") && <Card title="Suppress notifications"><SuppressionForm key={created} done={() => { setCreated(created + 1); reload(); }} /></Card>}
-      {STATES.map(([state, title]) => {
-        const listed = all.filter((one) => one.state === state).slice(0, state === "expired" ? MAX_OVER : undefined);
-        return listed.length > 0 && <Card key={state} title={title}><ul class="lines">{listed.map((one) => <Line key={one.id} one={one} reload={reload} />)}</ul></Card>;
-      })}
-      {(all.length === 0 || error) && <Nothing error={error} loaded={Boolean(silences.data && windows.data)}>No notification is suppressed.</Nothing>}
+      <div class="maintenance">
+        <div>
+          {(all.length === 0 || error) && (
+            <Card><Nothing error={error} loaded={Boolean(silences.data && windows.data)}>No notification is suppressed. Maintenance windows and silences appear here.</Nothing></Card>
+          )}
+          {STATES.map(([state, title]) => {
+            const listed = all.filter((one) => one.state === state).slice(0, state === "expired" ? MAX_PAST : undefined);
+            return listed.length > 0 && <Card key={state} title={title} class={state}><ul class="lines">{listed.map((one) => <Line key={one.id} one={one} reload={reload} />)}</ul></Card>;
+          })}
+        </div>
+        {may("editor") && <Card title="Suppress notifications"><SuppressionForm key={created} done={() => { setCreated(created + 1); reload(); }} /></Card>}
+      </div>
     </Page>
   );
 }
@@ -64,21 +73,22 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
     reload();
   };
   return (
-    <li class="channel">
-      <Glyph state="paused" />
+    <li id={one.id} class="channel resource">
+      <span class="emblem">{isWindow(one) ? <Wrench aria-hidden="true" /> : <BellOff aria-hidden="true" />}</span>
       <div class="grow">
-        <b>{textOf(one)}</b> <small>{isWindow(one) ? "maintenance" : "silence"} of {names.join(", ") || "every monitor"}{wanted && ` with ${wanted}`}</small>
-        {isOpen && one.unknown_monitors.length > 0 && <span class="rule">no monitor is called {one.unknown_monitors.join(", ")}</span>}
-        {isOpen && wanted && !edited && <Matches monitors={names} labels={labels} />}
+        <b>{textOf(one)}</b>
+        <span class="message when">{times(one)}</span>
+        <small class="message">{isWindow(one) ? "Maintenance" : "Silence"} of {names.join(", ") || "every monitor"}{wanted && ` with ${wanted}`}</small>
+        {isOpen && one.unknown_monitors.length > 0 && <p class="hint caution">No monitor is called {one.unknown_monitors.join(" or ")}.</p>}
+        {isOpen && !edited && <Matches monitors={names} labels={labels} onlyWarns={!wanted} />}
       </div>
-      <span>{times(one)}</span>
       {isOpen && !edited && may("editor") && (
         <span class="inline">
           <button type="button" class="button small" onClick={() => setEdited(one)}>Edit</button>
           <Action class="button small" sure={isWindow(one) && one.repeats ? `End ${one.name} for good? It will not repeat.` : undefined} act={end}>{one.state === "active" ? "End" : "Remove"}</Action>
         </span>
       )}
-      {edited && <div class="sunken whole-line"><SuppressionForm stored={edited} done={() => { setEdited(undefined); reload(); }} /></div>}
+      {edited && <div class="sunken whole"><SuppressionForm stored={edited} done={() => { setEdited(undefined); reload(); }} /></div>}
     </li>
   );
 }

@@ -5,14 +5,26 @@ import { now } from "../api/client";
 import { useAll, useLoad } from "../api/load";
 import type { Channel, CreatedChannel } from "../api/types";
 import { may } from "../api/me";
+import { sentence } from "../errors";
 import { ChannelForm, NewSecret } from "../parts/channel-form";
+import { ChannelIcon } from "../parts/channel-icon";
 import { ChannelLine } from "../parts/channel-line";
 import { DeadLetters } from "../parts/dead-letters";
-import { Glyph } from "../parts/glyph";
+import { Badge } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
 import { Routes } from "../parts/route-list";
 import { Time } from "../parts/time";
 import { href } from "../routes";
+import type { State } from "../words";
+
+const LISTED = 20;
+const DELIVERY: Record<string, [State, string]> = {
+  delivered: ["up", "Delivered"],
+  pending: ["unknown", "Waiting"],
+  dead: ["down", "Failed"],
+  discarded: ["paused", "Discarded"],
+  superseded: ["paused", "In a later one"],
+};
 
 export function Notifications(): JSX.Element {
   const { data, error, reload } = useAll("/channels", 5);
@@ -25,12 +37,12 @@ export function Notifications(): JSX.Element {
   };
   return (
     <Page title="Notifications">
-      <Card title="Channels" aside={may("editor") && !isAdding && <button type="button" class="button" onClick={() => setAdding(true)}>Add a channel</button>}>
+      <Card title="Channels" aside={may("editor") && !isAdding && <button type="button" class="button main" onClick={() => setAdding(true)}>Add a channel</button>}>
         {isAdding && <div class="sunken whole"><ChannelForm close={added} /></div>}
         <NewSecret of={made} />
         {data?.length ? (
           <ul class="lines">{data.map((channel) => <ChannelLine key={channel.id} channel={channel} reload={reload} />)}</ul>
-        ) : <Nothing error={error} loaded={data !== undefined}>No channel yet: nobody is notified.</Nothing>}
+        ) : <Nothing error={error} loaded={data !== undefined}>There is no channel yet, so nobody is notified.</Nothing>}
       </Card>
       <DeadLetters />
       <Routes />
@@ -40,24 +52,30 @@ export function Notifications(): JSX.Element {
 }
 
 function Deliveries({ channels }: { channels: Channel[] }): JSX.Element {
-  const { data, error } = useLoad("/deliveries", { query: { limit: 20 } }, 5);
-  const name = new Map(channels.map((channel) => [channel.id, channel.name]));
+  const { data, error } = useLoad("/deliveries", { query: { limit: LISTED } }, 5);
   return (
     <Card title="Last notifications">
       {data && data.items.length > 0 ? (
-        <ul class="lines">
-          {data.items.map((one) => (
-            <li key={one.id}>
-              <a href={href(`/incidents/${one.incident_id}`)} title={one.last_error ?? ""}>
-                <Time at={one.created_at} now={now()} />
-                <Glyph state={one.state === "delivered" ? "up" : one.state === "pending" ? "degraded" : "down"} label />
-                <span class="grow">{one.subject} {one.kind}</span>
-                <small>{name.get(one.channel_id) ?? "deleted"} {one.recipient}</small>
-              </a>
-            </li>
-          ))}
+        <ul class="lines deliveries">
+          {data.items.map((one) => {
+            const channel = channels.find(({ id }) => id === one.channel_id);
+            const [state, word] = DELIVERY[one.state] ?? ["unknown", one.state];
+            return (
+              <li key={one.id}>
+                <a href={href(`/incidents/${one.incident_id}`)}>
+                  <ChannelIcon kind={channel?.kind ?? ""} />
+                  <span class="grow">
+                    <b>{one.subject}</b> {one.kind}
+                    <small class="message">To {channel?.name ?? "a deleted channel"}{one.recipient && ` (${one.recipient})`}. {one.state !== "delivered" && sentence(one.last_error)}</small>
+                  </span>
+                  <Badge state={state}>{word}</Badge>
+                  <Time at={one.created_at} now={now()} />
+                </a>
+              </li>
+            );
+          })}
         </ul>
-      ) : <Nothing error={error} loaded={data !== undefined}>None yet.</Nothing>}
+      ) : <Nothing error={error} loaded={data !== undefined}>No notification has been sent yet.</Nothing>}
     </Card>
   );
 }

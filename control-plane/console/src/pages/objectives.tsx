@@ -1,4 +1,4 @@
-// Objectives, ordered by the budget that is left.
+// SLOs, ordered by the budget that is left.
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { useAll } from "../api/load";
@@ -24,19 +24,19 @@ export function Objectives(): JSX.Element {
   const words = text.toLowerCase().split(/\s+/);
   const found = data?.filter((one) => words.every((word) => `${one.name} ${one.title ?? ""} ${selectionText(one)}`.toLowerCase().includes(word))).sort(byBudget) ?? [];
   return (
-    <Page title="Objectives" actions={may("editor") && !isAdding && <button type="button" class="button main" onClick={() => setAdding(true)}>New objective</button>}>
-      {isAdding && <Card title="New objective"><ObjectiveForm close={() => { setAdding(false); reload(); }} /></Card>}
+    <Page title="SLOs" actions={may("editor") && !isAdding && <button type="button" class="button main" onClick={() => setAdding(true)}>New SLO</button>}>
+      {isAdding && <Card title="New SLO"><ObjectiveForm close={() => { setAdding(false); reload(); }} /></Card>}
       <div class="filter">
         <input id="filter" type="search" aria-label="Filter" placeholder="Name, monitor or label" value={text} onInput={(event) => narrow({ text: event.currentTarget.value })} />
       </div>
       <Card>
         {(error || found.length === 0) && (
-          <Nothing error={error} loaded={data !== undefined}>{text ? "No objective matches." : "There is no objective. One sets the share of time in which monitors must be up, or fast."}</Nothing>
+          <Nothing error={error} loaded={data !== undefined}>{text ? "No SLO matches." : "There is no SLO yet. A service level objective sets the share of time in which monitors must be up, or fast."}</Nothing>
         )}
         <ul class={error ? "lines outdated" : "lines"}>{found.slice(0, MAX_SHOWN).map((one) => <ObjectiveLine key={one.id} objective={one} reload={reload} />)}</ul>
         {found.length > MAX_SHOWN && <p class="hint">The filter finds the other {found.length - MAX_SHOWN}.</p>}
       </Card>
-      {found.length > 0 && <p class="hint">The budget is the bad time that the target allows. At a burn rate of 1, it lasts exactly for the window. At the dashed line, it is used up.</p>}
+      {found.length > 0 && <p class="hint">The error budget is the downtime that the target allows. At a burn rate of 1, it lasts exactly for the window. At the dashed line, it is used up.</p>}
     </Page>
   );
 }

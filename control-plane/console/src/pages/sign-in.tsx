@@ -5,6 +5,7 @@ import { Refused, api, join, register, signIn } from "../api/client";
 import { useLoad } from "../api/load";
 import type { SignInMethods } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
+import { Invitation } from "../parts/invitation";
 import { Undo, did } from "../parts/undo";
 import { go, query } from "../routes";
 import { BASE_PATH } from "../base";
@@ -142,6 +143,7 @@ export function Choose({ isNew }: { isNew: boolean }): JSX.Element {
     <main class="entrance">
       <form class="card" onSubmit={choose}>
         <h1>{isNew ? "Welcome to HyperVerge" : "A new password"}</h1>
+        {isNew && <Invitation token={location.hash.slice(1)} />}
         <Field label="Choose a password" name="password" problems={problems} hint="At least 8 characters">
           <input type="password" autocomplete="new-password" required autofocus value={password} onInput={(event) => setPassword(event.currentTarget.value)} />
         </Field>

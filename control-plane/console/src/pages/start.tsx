@@ -42,7 +42,7 @@ export function Start(): JSX.Element {
               <p>HyperVerge watches <b>{monitor.title ?? monitor.name}</b>. Alerts go where the test message went, unless a monitor or a route names other channels.</p>
               <div class="inline">
                 <a class="button main" href={href("/")}>See your monitors</a>
-                <a class="button" href={href("/regions")}>Add a region</a>
+                <a class="button" href={href("/regions?view=agents")}>Add a region</a>
               </div>
             </div>
           )}

@@ -46,8 +46,8 @@ export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): 
             {part === "labels" && <LabelPicker sets label="Add labels" name="labels" value={added} change={setAdded} />}
             {part === "labels" && <Picker label="Remove labels" name="labels" options={present} value={removed} change={setRemoved} />}
             {part === "interval" && <TextField label="Check every" name="interval" hint="Jobs keep their schedule. A longer timeout is lowered to this." example="60s" value={interval} change={setEvery} />}
-            {part === "regions" && <RegionPicker label="Check from" name="regions" hint="Replaces their regions. Empty is every region that is not private." value={regions} change={setRegions} />}
-            {part === "notify" && <ChannelPicker label="Notify" name="notify" hint="Replaces their channels. Empty leaves it to routes and default channels." value={notify} change={setNotify} />}
+            {part === "regions" && <RegionPicker label="Check from" name="regions" hint="Replaces their regions." empty="Every region that is not private" value={regions} change={setRegions} />}
+            {part === "notify" && <ChannelPicker label="Notify" name="notify" hint="Replaces their channels." empty="Routes, or the default channels" value={notify} change={setNotify} />}
           </div>
         )}
       </Form>

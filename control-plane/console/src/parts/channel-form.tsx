@@ -3,17 +3,20 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
 import { type Channel, type ChannelKind, type CreatedChannel, channelKindValues } from "../api/types";
-import { ENTRIES, type Entry, KINDS, configOf, textsOf } from "./channel-kinds";
-import { Field, Form, Tabs } from "./form";
+import { KindChoice } from "./channel-icon";
+import { ENTRIES, type Entry, configOf, textsOf } from "./channel-kinds";
+import { Field, Form } from "./form";
 import { CheckField, TextField, ZoneField } from "./inputs";
 import { SecretHint, SecretInput } from "./secret-hint";
 import { SourceNote } from "./sources";
 
+const RENAME = "Monitors, routes and SLOs follow the new name. If files name this channel, change them too.";
+
 function Setting({ entry, value, change }: { entry: Entry; value: string; change: (text: string) => void }): JSX.Element {
   if (entry.isFlag) return <input type="checkbox" checked={value !== ""} onChange={() => change(value ? "" : "on")} />;
-  if (entry.isSecret) return <SecretInput isLong={entry.isLong} placeholder={entry.example} value={value} change={change} />;
-  if (entry.isLong) return <textarea rows={4} spellcheck={false} placeholder={entry.example} value={value} onInput={(event) => change(event.currentTarget.value)} />;
-  return <input spellcheck={false} placeholder={entry.example} value={value} onInput={(event) => change(event.currentTarget.value)} />;
+  if (entry.isSecret) return <SecretInput isLong={entry.isLong} placeholder={entry.empty} value={value} change={change} />;
+  if (entry.isLong) return <textarea rows={4} spellcheck={false} placeholder={entry.empty} value={value} onInput={(event) => change(event.currentTarget.value)} />;
+  return <input spellcheck={false} placeholder={entry.empty} value={value} onInput={(event) => change(event.currentTarget.value)} />;
 }
 
 interface ChannelFormProps {
@@ -50,11 +53,11 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
         <>
           <SourceNote source={channel?.source} />
           {/* One kind's token or address must not go to another kind's service. */}
-          {!channel && <Tabs label="Kind" value={kind} options={KINDS} choose={(next) => { if (next !== kind) setTyped({}); setKind(next); }} />}
+          {!channel && <KindChoice value={kind} choose={(next) => { if (next !== kind) setTyped({}); setKind(next); }} />}
           <div class="columns">
-            <TextField label="Name" name="name" problems={problems} example="on-call" value={name} change={setName} />
+            <TextField label="Name" name="name" problems={problems} example={channel ? undefined : "on-call"} hint={channel && name !== channel.name ? RENAME : undefined} value={name} change={setName} />
             {entries.map((entry) => (
-              <Field key={`${kind} ${entry.name}`} label={entry.label} name={`config.${entry.name}`} problems={problems}
+              <Field key={`${kind} ${entry.name}`} label={entry.label} name={`config.${entry.name}`} problems={problems} example={entry.example}
                 hint={typed[entry.name]?.includes("__redacted__") ? "The stored secret stays, unless you replace it." : entry.hint}>
                 <Setting entry={entry} value={typed[entry.name] ?? ""} change={(text) => setTyped({ ...typed, [entry.name]: text })} />
               </Field>
@@ -64,8 +67,8 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
             <>
               {entries.some((entry) => entry.isSecret) && <SecretHint fields="Tokens, keys and the URL of a webhook" />}
               <div class="columns">
-                <TextField label="Remind every" name="remind_every" problems={problems} example="15m" hint="While nobody acknowledges an outage. Empty is never." value={every} change={setEvery} />
-                <ZoneField label="Time zone" name="time_zone" problems={problems} hint="Of the times in its messages. Empty is UTC." value={zone} change={setZone} />
+                <TextField label="Remind every" name="remind_every" problems={problems} example="15m" empty="Never" hint="While an outage is not acknowledged." value={every} change={setEvery} />
+                <ZoneField label="Time zone" name="time_zone" problems={problems} empty="UTC" hint="For the times in its messages." value={zone} change={setZone} />
               </div>
               <CheckField label="Default: notify it when no monitor or route chooses a channel" value={isDefault} change={setDefault} />
             </>

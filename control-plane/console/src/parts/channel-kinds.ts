@@ -24,7 +24,9 @@ export const KINDS = Object.entries(NAMES) as [ChannelKind, string][];
 export interface Entry {
   name: string;
   label: string;
-  example: string;
+  example?: string;
+  /** What applies if it stays empty. */
+  empty?: string;
   hint?: string;
   /** It has lines. */
   isLong?: boolean;
@@ -34,7 +36,7 @@ export interface Entry {
   isSecret?: boolean;
 }
 const ADDRESS = { name: "url", label: "URL", example: "https://hooks.example.com/abc123", isSecret: true };
-const server = (example: string): Entry => ({ name: "url", label: "Server", example, hint: "Only if it is not the usual one." });
+const server = (empty: string, hint?: string): Entry => ({ name: "url", label: "Server", empty, hint });
 /** What each kind must know. */
 export const ENTRIES: Record<ChannelKind, Entry[]> = {
   email: [{ name: "to", label: "Addresses", example: "ann@example.com" }],
@@ -49,7 +51,7 @@ export const ENTRIES: Record<ChannelKind, Entry[]> = {
   mattermost: [{ ...ADDRESS, hint: "Of an incoming webhook, under Integrations." }],
   discord: [
     { ...ADDRESS, example: "https://discord.com/api/webhooks/123/abc", hint: "In the channel's settings, under Integrations." },
-    { name: "forum", label: "It is a forum", example: "", hint: "Each incident gets a post.", isFlag: true },
+    { name: "forum", label: "It is a forum", hint: "Each incident gets a post.", isFlag: true },
   ],
   telegram: [
     { name: "token", label: "Token of the bot", example: "123:abc", hint: "@BotFather makes one.", isSecret: true },
@@ -71,31 +73,31 @@ export const ENTRIES: Record<ChannelKind, Entry[]> = {
     { name: "token", label: "Auth token", example: "0123abcd", isSecret: true },
     { name: "from", label: "From", example: "+15550100000", hint: "A number of your account." },
     { name: "to", label: "Numbers", example: "+4915112345678", hint: "With their country, separated by commas." },
-    { name: "call", label: "Call instead of writing", example: "", isFlag: true },
+    { name: "call", label: "Call instead of writing", isFlag: true },
     { name: "api_key", label: "API key SID", example: "SK0123", hint: "Only if the token is the secret of an API key." },
     server("https://api.twilio.com"),
   ],
   pagerduty: [
     { name: "routing_key", label: "Integration key", example: "R0123", hint: "Of an integration of the type Events API v2.", isSecret: true },
-    { name: "url", label: "Server", example: "https://events.pagerduty.com", hint: "Accounts in Europe: https://events.eu.pagerduty.com" },
+    server("https://events.pagerduty.com", "Accounts in Europe: https://events.eu.pagerduty.com"),
   ],
   opsgenie: [
     { name: "api_key", label: "API key", example: "01234567-89ab", hint: "Of an API integration in Jira Service Management or Opsgenie.", isSecret: true },
-    { name: "url", label: "Server", example: "https://api.atlassian.com/jsm/ops/integration", hint: "Opsgenie: https://api.opsgenie.com" },
+    server("https://api.atlassian.com/jsm/ops/integration", "Opsgenie: https://api.opsgenie.com"),
   ],
   alertmanager: [
     { name: "url", label: "Server", example: "https://alertmanager.example.com" },
-    { name: "token", label: "Token", example: "", hint: "Only if it requires one.", isSecret: true },
-    { name: "username", label: "User", example: "", hint: "For basic authentication, instead of a token." },
-    { name: "password", label: "Password", example: "", isSecret: true },
+    { name: "token", label: "Token", hint: "Only if it requires one.", isSecret: true },
+    { name: "username", label: "User", hint: "For basic authentication, instead of a token." },
+    { name: "password", label: "Password", isSecret: true },
   ],
   webhook: [{ ...ADDRESS, hint: "It gets signed JSON." }],
   custom: [
     ADDRESS,
-    { name: "method", label: "Method", example: "POST" },
+    { name: "method", label: "Method", empty: "POST" },
     { name: "headers", label: "Headers", example: "X-Api-Key: abc123", hint: "One a line. Their values are encrypted.", isLong: true, isSecret: true },
     { name: "body", label: "JSON", example: '{"text": "{{headline}}"}', hint: "With placeholders, which the manual lists.", isLong: true },
-    { name: "resolved_body", label: "JSON when it is over", example: "", hint: "The same, if it is empty.", isLong: true },
+    { name: "resolved_body", label: "JSON when it is resolved", empty: "The same JSON", isLong: true },
   ],
 };
 

@@ -1,16 +1,17 @@
 // One channel: whether it works, and what can be done with it.
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { answer, api, byId, now } from "../api/client";
 import type { Channel, ChannelTest } from "../api/types";
 import { may } from "../api/me";
-import { query } from "../routes";
-import { span } from "../time";
+import { sentence } from "../errors";
+import { duration, span } from "../time";
+import { ChannelIcon } from "./channel-icon";
 import { NAMES } from "./channel-kinds";
 import { ChannelForm } from "./channel-form";
 import { TestAnswers, sendTest } from "./channel-test";
 import { Action } from "./form";
-import { Glyph } from "./glyph";
+import { Badge } from "./glyph";
 import { Words } from "./templates";
 
 /** The short ones of its configuration. */
@@ -23,11 +24,6 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
   const [said, setSaid] = useState("");
   const [tested, setTested] = useState<ChannelTest | null>(null);
   const [isOpen, setOpen] = useState(false);
-  const line = useRef<HTMLLIElement>(null);
-  const isLinked = query.value.get("channel") === channel.id;
-  useEffect(() => {
-    if (isLinked) line.current?.scrollIntoView({ block: "center" });
-  }, [isLinked]);
   const test = async (): Promise<void> => {
     setTested(null);
     setTested(await sendTest(channel.id));
@@ -41,23 +37,28 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
     setSaid(`The new secret, which is shown only now: ${body.secret} The old one signs too for 24 hours.`);
     reload();
   };
-  const trouble = channel.enabled ? (channel.failing_since ? `failing for ${span(now() - Date.parse(channel.failing_since))}` : "") : (channel.disabled_reason ?? "disabled");
+  const reminder = channel.remind_every && `reminds every ${duration(channel.remind_every)}`;
   return (
-    <li ref={line} class="channel" aria-current={isLinked || undefined}>
-      <Glyph state={!channel.enabled ? "paused" : channel.failing_since || tested?.accepted === false ? "down" : "up"} label />
+    <li id={channel.id} class="channel resource">
+      <ChannelIcon kind={channel.kind} />
       <span class="grow">
-        <b>{channel.name}</b> {NAMES[channel.kind] ?? channel.kind} <small>{valuesOf(channel).map(shown).filter(Boolean).join(", ")}</small>
-        {trouble && <span class="rule">{trouble}</span>}
+        <span class="resource-name">
+          <b>{channel.name}</b>
+          {channel.default && <span class="badge">Default</span>}
+          {!channel.enabled && <Badge state="paused">Disabled</Badge>}
+          {channel.enabled && channel.failing_since && <Badge state="down">{`Failing for ${span(now() - Date.parse(channel.failing_since))}`}</Badge>}
+        </span>
+        <small class="message">{[NAMES[channel.kind] ?? channel.kind, valuesOf(channel).map(shown).filter(Boolean).join(", "), reminder].filter(Boolean).join(" · ")}</small>
+        {channel.disabled_reason && <span class="rule">{sentence(channel.disabled_reason)}</span>}
         {said && <span role="status">{said}</span>}
       </span>
-      {channel.default && <span class="badge">default</span>}
       {may("editor") && (
         <span class="inline">
           {channel.public_key && <Action class="button small" act={renew}>New secret</Action>}
           <Action class="button small" act={test}>Send a test</Action>
           <Action class="button small" act={() => change({ enabled: !channel.enabled })}>{channel.enabled ? "Disable" : "Enable"}</Action>
           <button type="button" class="button small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>Edit</button>
-          <Action class="button small" sure={`Delete ${channel.name}?`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
+          <Action class="button small" sure={`Delete the channel ${channel.name}? Its waiting notifications and dead letters are discarded.`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
         </span>
       )}
       {tested && <TestAnswers name={channel.name} test={tested} />}

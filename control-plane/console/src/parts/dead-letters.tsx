@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";
 import type { DeadLetter } from "../api/types";
+import { sentence } from "../errors";
 import { href } from "../routes";
 import { plural } from "../time";
 import { Action } from "./form";
@@ -20,7 +21,7 @@ export function DeadLetters(): JSX.Element | null {
   };
   const all = async (): Promise<void> => {
     const body = await answer(api.POST("/dead-letters/replay", { body: {} }));
-    setSaid(`${plural(body.replayed, "notification")} sent again.${body.disabled_channels.length > 0 ? ` Disabled, so theirs wait: ${body.disabled_channels.join(", ")}.` : ""}`);
+    setSaid(`${plural(body.replayed, "notification")} resent.${body.disabled_channels.length > 0 ? ` Those of these disabled channels wait: ${body.disabled_channels.join(", ")}.` : ""}`);
     reload();
   };
   return (
@@ -32,7 +33,7 @@ export function DeadLetters(): JSX.Element | null {
             <Glyph state="down" label />
             <span class="grow">
               <a href={href(`/incidents/${letter.incident_id}`)}>{letter.summary}</a> <small>to {letter.channel} {letter.recipient}</small>
-              <span class="rule">{letter.last_error}</span>
+              <span class="rule">{sentence(letter.last_error)}</span>
             </span>
             <Action needs="editor" class="button small" act={act(letter, "replay")}>Resend</Action>
             <Action needs="editor" class="button small" act={act(letter, "discard")}>Discard</Action>

@@ -31,21 +31,26 @@ interface FieldProps {
   /** Other fields of the API whose rules are shown here. */
   also?: string[];
   hint?: string;
+  /** It stands below the field. Grey text inside a field always says what applies if it stays empty. */
+  example?: string;
   unit?: string;
   children: ComponentChildren;
 }
 
-export function Field({ label, name, problems = {}, also = [], hint, unit, children }: FieldProps): JSX.Element {
+export const Hint = ({ text, example }: { text?: string; example?: string }): JSX.Element | null =>
+  text || example ? <span class="hint">{text}{example && <> Example: <code>{example}</code></>}</span> : null;
+
+export function Field({ label, name, problems = {}, also = [], hint, example, unit, children }: FieldProps): JSX.Element {
   const broken = ruleOf(problems, [name, ...also]);
   return (
-    <label ref={useReveal<HTMLLabelElement>(broken)} class={broken ? "field refused" : "field"}>
+    <label ref={useReveal<HTMLLabelElement>(broken)} class={broken ? "field refused" : "field"} data-example={example || undefined}>
       <span class="label">{label}</span>
       <span class="control">
         {children}
         {unit && <span class="unit">{unit}</span>}
       </span>
       {broken !== undefined && <span class="rule" role="alert">{ruleSentence(label, broken)}</span>}
-      {hint && broken === undefined && <span class="hint">{hint}</span>}
+      {broken === undefined && <Hint text={hint} example={example} />}
     </label>
   );
 }

@@ -6,15 +6,17 @@ import type { PickerProps } from "./picker";
 
 export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-export const TextField = ({ value, change, example, ...field }: PickerProps<string> & { example?: string }): JSX.Element => (
+type TextProps = PickerProps<string> & { example?: string };
+
+export const TextField = ({ value, change, empty, ...field }: TextProps): JSX.Element => (
   <Field {...field}>
-    <input placeholder={example} spellcheck={false} value={value} onInput={(event) => change(event.currentTarget.value)} />
+    <input placeholder={empty} spellcheck={false} value={value} onInput={(event) => change(event.currentTarget.value)} />
   </Field>
 );
 
-export const LinesField = ({ value, change, rows = 2, ...field }: PickerProps<string> & { rows?: number }): JSX.Element => (
+export const LinesField = ({ value, change, empty, rows = 2, ...field }: TextProps & { rows?: number }): JSX.Element => (
   <Field {...field}>
-    <textarea rows={rows} spellcheck={false} autocapitalize="off" value={value} onInput={(event) => change(event.currentTarget.value)} />
+    <textarea rows={rows} placeholder={empty} spellcheck={false} autocapitalize="off" value={value} onInput={(event) => change(event.currentTarget.value)} />
   </Field>
 );
 
@@ -24,12 +26,12 @@ export const TimeField = ({ value, change, ...field }: PickerProps<string>): JSX
   </Field>
 );
 
-export function ZoneField({ value, change, ...field }: PickerProps<string>): JSX.Element {
+export function ZoneField({ value, change, empty, ...field }: TextProps): JSX.Element {
   const id = useId();
   return (
     <div>
-      <Field {...field}>
-        <input type="text" list={id} placeholder="Europe/Berlin" spellcheck={false} value={value} onInput={(event) => change(event.currentTarget.value)} />
+      <Field example={value ? undefined : "Europe/Berlin"} {...field}>
+        <input type="text" list={id} placeholder={empty} spellcheck={false} value={value} onInput={(event) => change(event.currentTarget.value)} />
       </Field>
       <datalist id={id}>{Intl.supportedValuesOf("timeZone").map((zone) => <option key={zone} value={zone} />)}</datalist>
     </div>

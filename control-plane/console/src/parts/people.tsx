@@ -36,7 +36,7 @@ export function People({ me }: { me: Me }): JSX.Element {
         <ul class="lines">
           {data.items.map((person) => (
             <Fragment key={person.id}>
-              <li class="channel">
+              <li id={person.id} class="channel">
                 <span class="grow"><b>{person.email}</b> {person.second_factor && <small>with a second factor</small>} <Standing person={person} /></span>
                 <small>{person.seen_at ? <>here <Time at={person.seen_at} now={now()} /></> : "never signed in"}</small>
                 {!mayChange(me, person) ? <span>{person.role}{person.id === me.id && ", you"}</span> : (

@@ -15,6 +15,8 @@ export interface PickerProps<T = string[]> {
   name: string;
   problems?: Problems;
   hint?: string;
+  /** What applies while it is empty, such as "Never". */
+  empty?: string;
   value: T;
   change: (value: T) => void;
 }
@@ -23,6 +25,8 @@ interface ListProps extends PickerProps {
   options: readonly Option[];
   /** Also takes values that are not in the list. */
   free?: boolean;
+  /** It makes new values, so the typed one comes first. Other pickers choose among those that exist. */
+  creates?: boolean;
   warning?: string;
   /** Turns typed text into the form of a value. */
   normalise?: (text: string) => string;
@@ -45,16 +49,17 @@ function take({ value, options, free, normalise = String, refuse }: ListProps, t
   return taken;
 }
 
-function offers({ value, options, free, normalise = String, refuse }: ListProps, text: string): Option[] {
+function offers({ value, options, free, creates, normalise = String, refuse }: ListProps, text: string): Option[] {
   const typed = normalise(text.trim());
   // Enter on a name that is chosen already must not add a longer one.
   const found = matching(options, typed).filter((option) => option.value === typed || !value.includes(option.value));
   const isNew = free && typed !== "" && !named(options, typed) && !refuse?.(typed, []);
-  return isNew ? [{ value: typed, note: "new" }, ...found] : found;
+  if (!isNew) return found;
+  return creates ? [{ value: typed, note: "new" }, ...found] : found.toSpliced(MAX_OFFERED - 1, 0, { value: typed, note: typed.endsWith("*") ? "any" : "matches nothing yet" });
 }
 
 export function Picker(props: ListProps): JSX.Element {
-  const { label, name, problems = {}, hint, warning, value, change } = props;
+  const { label, name, problems = {}, hint, empty, warning, value, change } = props;
   const id = useId();
   const input = useRef<HTMLInputElement>(null);
   const list = useRef<HTMLDivElement>(null);
@@ -94,7 +99,7 @@ export function Picker(props: ListProps): JSX.Element {
             <button type="button" title={`Remove ${one}`} onClick={() => { change(value.filter((other) => other !== one)); input.current?.focus(); }}><X aria-hidden="true" /></button>
           </span>
         ))}
-        <input ref={input} id={id} value={text} autocomplete="off" autocapitalize="off" spellcheck={false} aria-invalid={Boolean(rule)} aria-describedby={`${id}-note`}
+        <input ref={input} id={id} value={text} placeholder={value.length === 0 ? empty : undefined} autocomplete="off" autocapitalize="off" spellcheck={false} aria-invalid={Boolean(rule)} aria-describedby={`${id}-note`}
           onInput={(event) => type(event.currentTarget.value)} onClick={() => setTyped({ text, problem, isOpen: !isOpen })} onBlur={() => add(text.split(","))} />
         <div ref={list} id={`${id}-list`} role="listbox" title="Suggestions" tabIndex={-1} hidden={offered.length === 0} onMouseDown={(event) => event.preventDefault()}>
           {offered.slice(0, MAX_OFFERED).map((option, index) => (

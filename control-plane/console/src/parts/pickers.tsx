@@ -1,5 +1,6 @@
 // Pickers of monitors, labels, channels and regions, and the monitors that a choice matches.
 import { computed } from "@preact/signals";
+import { TriangleAlert } from "lucide-preact";
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { useAll } from "../api/load";
@@ -52,7 +53,7 @@ export function LabelPicker({ value, change, sets, ...props }: PickerProps<Recor
   const pairOf = (text: string): [string, string] =>
     [value, ...allMonitors.value.map(({ labels }) => labels)].flatMap((labels) => Object.entries(labels)).find((pair) => pair.join(":") === text) ?? labelPair(whole(text));
   return (
-    <Picker {...props} free options={allLabels.value} normalise={(text) => text.replace(/\s*[:=]\s*/, ":")} refuse={(text, chosen) => labelProblem(whole(text), chosen.filter((label) => label !== whole(text)))}
+    <Picker {...props} free creates={sets} options={allLabels.value} normalise={(text) => text.replace(/\s*[:=]\s*/, ":")} refuse={(text, chosen) => labelProblem(whole(text), chosen.filter((label) => label !== whole(text)))}
       value={labelTexts(value)} change={(texts) => change(Object.fromEntries(texts.map(pairOf)))} />
   );
 }
@@ -62,20 +63,24 @@ interface MatchesProps {
   labels?: Record<string, string>;
   /** A monitor needs the name or the labels, not both. */
   either?: boolean;
+  /** For a row that lists the same names already. */
+  onlyWarns?: boolean;
 }
 
-export function Matches({ monitors = [], labels = {}, either }: MatchesProps): JSX.Element | null {
+/** The monitors that a choice covers at present. It warns if there is none. */
+export function Matches({ monitors = [], labels = {}, either, onlyWarns }: MatchesProps): JSX.Element | null {
   if (!live.value) return null;
   const [byName, byLabel] = [monitors.length > 0, Object.keys(labels).length > 0];
   const names = allMonitors.value.filter((monitor) => {
     const [isNamed, isLabelled] = [monitors.includes(monitor.name), hasLabels(monitor.labels, labels)];
     return either ? isNamed || (byLabel && isLabelled) : (isNamed || !byName) && isLabelled;
   }).map(({ name }) => name);
+  if (onlyWarns && names.length > 0) return null;
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
   const both = byName && byLabel && !either ? " A monitor needs one of the names and all of the labels." : "";
   return (
     <p class={names.length > 0 ? "hint matches" : "hint matches caution"} aria-live="polite">
-      {names.length > 0 ? `Matches ${plural(names.length, "monitor")}: ${names.slice(0, MAX_NAMED).join(", ")}${more}.` : "Matches no monitor."}{both}
+      {names.length > 0 ? `Matches ${plural(names.length, "monitor")}: ${names.slice(0, MAX_NAMED).join(", ")}${more}.` : <><TriangleAlert aria-hidden="true" /> Matches no monitor, so it covers nothing at present.</>}{both}
     </p>
   );
 }

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
-import { type EscalationStep, type NewRoute, type Route, type RouteHours, type RouteMatch, type Scope, dayValues, scopeValues, severityValues, subjectKindValues } from "../api/types";
+import { type EscalationStep, type NewRoute, type Route, type RouteHours, type RouteMatch, type Scope, type SubjectKind, dayValues, scopeValues, severityValues, subjectKindValues } from "../api/types";
 import { Form, type Problems } from "./form";
 import { CheckGroup, LOCAL_ZONE, TextField, ZoneField } from "./inputs";
 import { ChannelPicker, LabelPicker, Matches } from "./pickers";
@@ -10,6 +10,7 @@ import { Repeated } from "./repeated";
 import { SourceNote } from "./sources";
 
 export const SCOPES: Record<Scope, string> = { local: "below the quorum", regional: "by quorum", global: "everywhere" };
+export const SUBJECTS: Partial<Record<SubjectKind, string>> = { objective: "SLO" };
 export const DAYS = Object.fromEntries(dayValues.map((day) => [day, day.charAt(0).toUpperCase() + day.slice(1, 3)]));
 const OFFICE_HOURS: RouteHours = { on: dayValues.slice(0, 5), from: "09:00", until: "17:00", time_zone: LOCAL_ZONE };
 
@@ -22,13 +23,13 @@ interface SectionProps<T> {
 const Match = ({ value, change, problems }: SectionProps<RouteMatch>): JSX.Element => (
   <fieldset>
     <legend>Incidents</legend>
-    <LabelPicker label="Labels" name="match.labels" problems={problems} hint="A monitor needs all of them. team:* matches any team."
+    <LabelPicker label="Labels" name="match.labels" problems={problems} empty="Every monitor" hint="A monitor needs all of them. team:* matches any team."
       value={value.labels ?? {}} change={(labels) => change({ ...value, labels })} />
     {(!value.subject?.length || value.subject.includes("monitor")) && <Matches labels={value.labels} />}
     <div class="columns">
-      <CheckGroup label="Severity" hint="Empty means every severity." options={severityValues} value={value.severity ?? []} change={(severity) => change({ ...value, severity })} />
-      <CheckGroup label="Failing" hint="Empty means by quorum and everywhere." options={scopeValues} words={SCOPES} value={value.scope ?? []} change={(scope) => change({ ...value, scope })} />
-      <CheckGroup label="About" hint="Empty means monitors." options={subjectKindValues} value={value.subject ?? []} change={(subject) => change({ ...value, subject })} />
+      <CheckGroup label="Severity" hint="None chosen means every severity." options={severityValues} value={value.severity ?? []} change={(severity) => change({ ...value, severity })} />
+      <CheckGroup label="Failing" hint="None chosen means by quorum and everywhere." options={scopeValues} words={SCOPES} value={value.scope ?? []} change={(scope) => change({ ...value, scope })} />
+      <CheckGroup label="About" hint="None chosen means monitors." options={subjectKindValues} words={SUBJECTS} value={value.subject ?? []} change={(subject) => change({ ...value, subject })} />
     </div>
   </fieldset>
 );
@@ -53,10 +54,10 @@ const Hours = ({ problems, ...list }: SectionProps<RouteHours[]>): JSX.Element =
     <Repeated {...list} noun="Period" add="Add a period" blank={OFFICE_HOURS}>
       {(hours, change, index) => (
         <>
-          <CheckGroup label="Days" hint="Empty means every day." options={dayValues} words={DAYS} value={hours.on ?? []} change={(on) => change({ on })} />
+          <CheckGroup label="Days" hint="None chosen means every day." options={dayValues} words={DAYS} value={hours.on ?? []} change={(on) => change({ on })} />
           <div class="grid">
-            <TextField label="From" name={`hours[${index}].from`} problems={problems} example="09:00" value={hours.from ?? ""} change={(from) => change({ from: from || undefined })} />
-            <TextField label="Until" name={`hours[${index}].until`} problems={problems} example="17:00" value={hours.until ?? ""} change={(until) => change({ until: until || undefined })} />
+            <TextField label="From" name={`hours[${index}].from`} problems={problems} empty="00:00" example="09:00" value={hours.from ?? ""} change={(from) => change({ from: from || undefined })} />
+            <TextField label="Until" name={`hours[${index}].until`} problems={problems} empty="00:00" example="17:00" value={hours.until ?? ""} change={(until) => change({ until: until || undefined })} />
             <ZoneField label="Time zone" name={`hours[${index}].time_zone`} problems={problems} value={hours.time_zone} change={(time_zone) => change({ time_zone })} />
           </div>
         </>

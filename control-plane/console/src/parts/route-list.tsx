@@ -1,4 +1,5 @@
 // The routes: which incidents go to which channels.
+import { Split } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
@@ -8,12 +9,13 @@ import type { Route, RouteHours, RouteMatch } from "../api/types";
 import { labelTexts } from "../choices";
 import { Action } from "./form";
 import { Card, Nothing } from "./page";
-import { DAYS, RouteForm, SCOPES } from "./route-form";
+import { Matches } from "./pickers";
+import { DAYS, RouteForm, SCOPES, SUBJECTS } from "./route-form";
 import { RouteTester, stepText } from "./route-test";
 
 function matchText({ labels = {}, severity = [], scope = [], subject = [] }: RouteMatch): string {
-  const choices = [severity, scope.map((word) => SCOPES[word]), subject].map((words) => words.join(" or "));
-  return [...labelTexts(labels), ...choices].filter(Boolean).join(", ") || "every monitor";
+  const choices = [severity, scope.map((word) => SCOPES[word]), subject.map((word) => SUBJECTS[word] ?? word)].map((words) => words.join(" or "));
+  return [...labelTexts(labels), ...choices].filter(Boolean).join(", ") || "Every monitor";
 }
 
 const hoursText = ({ on = [], from, until, time_zone }: RouteHours): string =>
@@ -25,14 +27,20 @@ function RouteLine({ route, reload }: { route: Route; reload: () => void }): JSX
     await api.DELETE("/routes/{id}", byId(route.id));
     reload();
   };
+  const { labels = {}, subject = [] } = route.match;
+  const isForMonitors = subject.length === 0 || subject.includes("monitor");
   const details = [...(route.escalate ?? []).map(stepText), ...(route.hours ?? []).map(hoursText)];
   return (
-    <li class="channel">
-      <span class="grow"><b>{route.name}</b> <small class="message">{matchText(route.match)}</small></span>
-      <span class="grow">Notifies {route.channels.join(", ")} {details.map((text) => <small key={text} class="message">{text}</small>)}</span>
+    <li id={route.id} class="channel resource">
+      <span class="emblem"><Split aria-hidden="true" /></span>
+      <div class="grow">
+        <b>{route.name}</b> <small class="message">{matchText(route.match)}</small>
+        {isForMonitors && !isOpen && Object.keys(labels).length > 0 && <Matches labels={labels} />}
+      </div>
+      <span class="grow">Notifies <b>{route.channels.join(", ")}</b> {details.map((text) => <small key={text} class="message">{text}</small>)}</span>
       <span class="inline">
         {may("editor") && <button type="button" class="button small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>Edit</button>}
-        <Action needs="editor" class="button small" sure={`Delete the route ${route.name}?`} act={remove}>Delete</Action>
+        <Action needs="editor" class="button small" sure={`Delete the route ${route.name}? Its channels still get the all-clear of incidents that they were notified of.`} act={remove}>Delete</Action>
       </span>
       {isOpen && <RouteForm route={route} close={() => { setOpen(false); reload(); }} />}
     </li>

@@ -3,19 +3,20 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { type EscalationStep, type Route, type RouteTest, type RouteTested, failingVerdictValues, scopeValues, severityValues, subjectKindValues } from "../api/types";
+import { duration, full } from "../time";
 import { Field, Form } from "./form";
 import { LOCAL_ZONE, SelectField } from "./inputs";
 import { LabelPicker, MonitorPicker } from "./pickers";
-import { SCOPES } from "./route-form";
+import { SCOPES, SUBJECTS } from "./route-form";
 
-export const stepText = ({ after, channels }: EscalationStep): string => `after ${after}: ${channels.join(", ")}`;
+export const stepText = ({ after, channels }: EscalationStep): string => `after ${duration(after)}: ${channels.join(", ")}`;
 
 function Recipients({ tested: { told, channels, why, hold, routes } }: { tested: RouteTested }): JSX.Element {
   return (
     <div role="status">
       <p><b>{channels.length > 0 ? `Would notify ${channels.join(", ")}${told === "defaults" ? " (default)" : ""}.` : `Nobody would be notified${why ? `: ${why}` : "."}`}</b></p>
       {channels.length > 0 && why && <p class="hint caution">But {why}.</p>}
-      {hold && <p class="hint caution">The {hold.kind} "{hold.name}" suppresses this until {new Date(hold.until).toLocaleString()}.</p>}
+      {hold && <p class="hint caution">The {hold.kind} "{hold.name}" suppresses this until {full(hold.until)}.</p>}
       {routes.map((route) => (
         <p key={route.name}>
           <b>{route.name}</b> {route.matches ? `matches: ${[route.channels.join(", "), ...(route.escalate ?? []).map(stepText)].join("; ")}` : `does not match: ${route.reasons.join("; ")}`}
@@ -45,7 +46,7 @@ function Question({ routes }: { routes?: Route[] }): JSX.Element {
               <LabelPicker label="Or its labels" name="labels" problems={problems} value={asked.labels ?? {}} change={(labels) => change({ labels: Object.keys(labels).length > 0 ? labels : null })} />
             </div>
             <div class="columns">
-              <SelectField label="About" name="subject" options={subjectKindValues} value={asked.subject ?? "monitor"} change={(subject) => change({ subject })} />
+              <SelectField label="About" name="subject" options={subjectKindValues} words={SUBJECTS} value={asked.subject ?? "monitor"} change={(subject) => change({ subject })} />
               <SelectField label="State" name="verdict" options={failingVerdictValues} value={asked.verdict ?? "down"} change={(verdict) => change({ verdict })} />
               <SelectField label="Failing" name="scope" options={scopeValues} words={SCOPES} value={asked.scope ?? "global"} change={(scope) => change({ scope })} />
               <SelectField label="Severity" name="severity" options={["", ...severityValues]} words={{ "": "automatic" }} value={asked.severity ?? ""} change={(severity) => change({ severity: severity || null })} />

@@ -29,14 +29,14 @@ export function ValueField({ draft, problems, change, hint }: DraftProps & { hin
 /** The hosts, and either the value or the source. */
 export const SecretFields = ({ draft, problems, change, valueHint }: DraftProps & { valueHint: string }): JSX.Element => (
   <>
-    <Field label="Hosts" name="hosts" problems={problems} hint="Only these receive the secret. Separate them with commas.">
-      <input placeholder="https://api.example.com, *.example.org" spellcheck={false} autocapitalize="off" value={draft.hosts}
+    <Field label="Hosts" name="hosts" problems={problems} hint="Only these receive the secret. Separate them with commas." example="https://api.example.com, *.example.org">
+      <input spellcheck={false} autocapitalize="off" value={draft.hosts}
         onInput={(event) => change({ hosts: event.currentTarget.value })} />
     </Field>
     <Tabs label="Origin" value={draft.isManaged ? "source" : "value"} options={ORIGINS} choose={(word) => change({ isManaged: word === "source" })} />
     {draft.isManaged ? (
-      <Field label="Source" name="source" problems={problems} hint="vault:PATH#KEY, aws:NAME#KEY or file:/PATH. The operator must allow the path.">
-        <input placeholder="vault:secret/data/shop#token" spellcheck={false} autocapitalize="off" value={draft.source}
+      <Field label="Source" name="source" problems={problems} hint="vault:PATH#KEY, aws:NAME#KEY or file:/PATH. The operator must allow the path." example="vault:secret/data/shop#token">
+        <input spellcheck={false} autocapitalize="off" value={draft.source}
           onInput={(event) => change({ source: event.currentTarget.value })} />
       </Field>
     ) : <ValueField draft={draft} problems={problems} change={change} hint={valueHint} />}

@@ -37,8 +37,8 @@ export function NewSecret({ added }: { added: () => void }): JSX.Element {
         send={(draft) => api.POST("/secrets", { body: newSecret(draft) })} saved={() => { setCount(count + 1); added(); }}>
         {(fields) => (
           <>
-            <Field label="Name" name="name" problems={fields.problems}>
-              <input placeholder="SHOP_TOKEN" spellcheck={false} value={fields.draft.name} onInput={(event) => fields.change({ name: event.currentTarget.value })} />
+            <Field label="Name" name="name" problems={fields.problems} example="SHOP_TOKEN">
+              <input spellcheck={false} value={fields.draft.name} onInput={(event) => fields.change({ name: event.currentTarget.value })} />
             </Field>
             <SecretFields {...fields} valueHint="It may have several lines, like a private key." />
           </>

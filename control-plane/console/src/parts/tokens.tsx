@@ -23,7 +23,7 @@ export function ApiTokens(): JSX.Element {
       {data && data.items.length > 0 ? (
         <ul class="lines">
           {data.items.map((token) => (
-            <li key={token.id} class="channel">
+            <li key={token.id} id={token.id} class="channel">
               <span class="grow"><b>{token.name}</b> <code>{token.prefix}…</code> <small>{token.role}, of {token.person ?? "somebody who left"}</small> {token.paused && <small class="rule">paused</small>}</span>
               <small>{token.used_at ? <>used <Time at={token.used_at} now={now()} /></> : "never used"}</small>
               <small>{token.expires_at ? <>until <Time at={token.expires_at} now={now()} /></> : "no end"}</small>
@@ -60,8 +60,8 @@ function NewToken({ me, reload }: { me: Me | undefined; reload: () => void }): J
     <div class="sunken">
       <b>Make a token</b>
       <div class="inline">
-        <Field label="For" name="name" problems={problems}>
-          <input placeholder="deploy pipeline" value={name} onInput={(event) => setName(event.currentTarget.value)} />
+        <Field label="For" name="name" problems={problems} example="deploy pipeline">
+          <input value={name} onInput={(event) => setName(event.currentTarget.value)} />
         </Field>
         <Field label="Role" name="role" problems={problems}><RoleChoice label="Role" value={role} most={me?.role ?? "editor"} choose={setRole} /></Field>
         <Field label="Good for" name="expires_at" problems={problems}>

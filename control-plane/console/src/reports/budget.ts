@@ -1,5 +1,6 @@
 // The order of objectives, and what their error budgets say.
 import type { ErrorBudget, Objective } from "../api/types";
+import { milliseconds, span } from "../time";
 import type { State } from "../words";
 
 /** One without a budget may be missed, so it follows the missed ones. */
@@ -17,6 +18,20 @@ export function budgetBadge({ state, target }: Objective): [State, string] {
   // The rest of a month can still make up for it.
   if (Math.round((state.budget.achieved ?? 0) * 1e6) < Math.round(target * 1e4)) return ["degraded", "Below target so far"];
   return state.monitors_without_data > 0 ? ["unknown", "Met, data missing"] : ["up", "Met"];
+}
+
+/** A window with less data than this share says so, because only time with data earns a budget. */
+const WHOLE_SHARE = 0.99;
+
+/** Says how much time was bad, how much the target allows, and why. */
+export function budgetText({ state, target, latency, window }: Objective): string {
+  if (!state || typeof state.budget.left !== "number") return "";
+  const { status, bad_seconds, good_seconds, allowed_seconds } = state.budget;
+  const [bad, allowed, known] = [bad_seconds * 1000, allowed_seconds * 1000, (bad_seconds + good_seconds) * 1000];
+  const fault = latency ? "slow or down" : "down";
+  const period = window === "month" ? "this month" : known < WHOLE_SHARE * milliseconds(window) ? `in the ${span(known)} with data` : "in this window";
+  const rest = status === "missed" ? " The budget is used up." : "";
+  return `The target of ${target}% allows ${span(allowed)} ${period}. ${bad > 0 ? `It was ${fault} for ${span(bad)}.${rest}` : `It was never ${fault}.`}`;
 }
 
 /** With the four decimals that a target can have. The API has rounded it down. */

@@ -7,15 +7,15 @@ import type { Objective, ObjectiveState } from "../api/types";
 import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { href } from "../routes";
-import { milliseconds, percent, plural, span } from "../time";
-import { budgetBadge, exactPercent } from "./budget";
+import { duration, milliseconds, percent, plural, span } from "../time";
+import { budgetBadge, budgetText, exactPercent } from "./budget";
 import { BudgetCurve } from "./budget-curve";
 import { ObjectiveForm } from "./objective-form";
 import { selectionText } from "./selection";
 
 function goalText({ target, latency, window, time_zone, count_maintenance, alerts }: Objective): string {
-  const period = window === "month" ? `each month (${time_zone ?? "UTC"})` : `over ${window}`;
-  return `${target}% ${latency ? `within ${latency}` : "up"} ${period}${count_maintenance ? ", maintenance counts" : ""}${alerts ? "" : ", no alerts"}`;
+  const period = window === "month" ? `each month (${time_zone ?? "UTC"})` : `over ${duration(window)}`;
+  return `${target}% ${latency ? `within ${duration(latency)}` : "up"} ${period}${count_maintenance ? ", maintenance counts" : ""}${alerts ? "" : ", no alerts"}`;
 }
 
 function gapText({ state }: Objective): string {
@@ -25,14 +25,17 @@ function gapText({ state }: Objective): string {
 }
 
 function Figures({ state }: { state: ObjectiveState }): JSX.Element {
-  const { status, left, achieved, measured, bad_seconds, allowed_seconds, unknown_seconds } = state.budget;
+  const { status, left, achieved, measured, unknown_seconds } = state.budget;
   const rates = Object.entries(state.burn_rates).sort(([a], [b]) => milliseconds(a) - milliseconds(b));
   return (
-    <>
+    <div class="budget-figures">
       <dl class="budget">
         <div>
-          <dt>Budget left</dt>
-          <dd><b>{status === "missed" ? "None" : percent(left)}</b> {typeof left === "number" && <small>{span(bad_seconds * 1000)} of {span(allowed_seconds * 1000)} used</small>}</dd>
+          <dt>Error budget left</dt>
+          <dd>
+            <b class={status}>{status === "missed" ? "None" : percent(left)}</b>
+            <svg class="budget-bar" aria-hidden="true"><rect class={status} width={`${Math.max(0, left ?? 0) * 100}%`} height="100%" /></svg>
+          </dd>
         </div>
         <div>
           <dt>Achieved</dt>
@@ -43,11 +46,11 @@ function Figures({ state }: { state: ObjectiveState }): JSX.Element {
         </div>
         <div class="burn">
           <dt>Burn rate</dt>
-          {rates.map(([window, rate]) => <dd key={window}><b>{rate?.toFixed(rate < 100 ? 1 : 0) ?? "–"}</b> <small>{window}</small></dd>)}
+          {rates.map(([window, rate]) => <dd key={window}><b>{rate?.toFixed(rate < 100 ? 1 : 0) ?? "–"}</b> <small>{duration(window)}</small></dd>)}
         </div>
       </dl>
       <BudgetCurve state={state} />
-    </>
+    </div>
   );
 }
 
@@ -60,19 +63,21 @@ export function ObjectiveLine({ objective, reload }: { objective: Objective; rel
     reload();
   };
   return (
-    <li class="channel objective">
+    <li id={id} class="channel objective">
       <div class="grow">
-        <Badge state={look}>{word}</Badge> <b>{title ?? name}</b> {title && <small>{name}</small>}
+        <span class="resource-name"><b>{title ?? name}</b> {title && <small>{name}</small>} <Badge state={look}>{word}</Badge></span>
         <small class="message">{goalText(objective)}: {selectionText(objective)}</small>
-        <p class="hint caution">{gapText(objective)} {state?.incident && <a href={href(`/incidents/${state.incident}`)}>Open incident</a>}</p>
       </div>
-      {state && <Figures state={state} />}
       {may("editor") && (
         <span class="inline">
           <button type="button" class="button small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>Edit</button>
-          <Action class="button small" sure={`Delete the objective ${name}? Reports leave it out, also for past months.`} act={remove}>Delete</Action>
+          <Action class="button small" sure={`Delete the SLO ${name}? Reports leave it out, also for past months.`} act={remove}>Delete</Action>
         </span>
       )}
+      {state && <Figures state={state} />}
+      <p class="budget-text">
+        {budgetText(objective)} <span class="hint caution">{gapText(objective)}</span> {state?.incident && <a href={href(`/incidents/${state.incident}`)}>Open incident</a>}
+      </p>
       {isOpen && <ObjectiveForm stored={objective} close={() => { setOpen(false); reload(); }} />}
     </li>
   );

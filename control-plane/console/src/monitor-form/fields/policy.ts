@@ -26,10 +26,10 @@ export const POLICY: Section = {
   title: "Delay, recovery and flapping",
   isFolded: true,
   options: [
-    { at: "policy.notify_after", label: "Notify after", example: "2m", hint: "Shorter outages notify nobody." },
+    { at: "policy.notify_after", label: "Notify after", empty: "No delay", example: "2m", hint: "Shorter outages notify nobody." },
     ...only(CHECKED, [
       { at: "policy.recover_after", label: "Successes in a row to recover", as: "number", usual: 2 },
-      { at: "policy.stale_after", label: "No data after", example: "6h", hint: "By default 3 intervals, at least 90s." },
+      { at: "policy.stale_after", label: "No data after", empty: "3 intervals, at least 90s", example: "6h" },
     ]),
     { at: "policy.flap.changes", label: "Flapping from, changes", as: "number", usual: 4, hint: "0 means never." },
     { at: "policy.flap.within", label: "Changes count within", usual: "30m" },
