@@ -41,5 +41,6 @@ def env(container):
 def examples():
     """The values files in the manual."""
     pages = (ROOT / "docs/operations/kubernetes.md").read_text() + (CHART / "README.md").read_text()
-    discovery = re.findall(r"```yaml\n(# values.yaml.*?)```", (ROOT / "docs/guides/discovery.md").read_text(), re.DOTALL)
+    guide = (ROOT / "docs/guides/discovery.md").read_text()
+    discovery = re.findall(r"```yaml\n(# values.yaml.*?)```", guide, re.DOTALL)
     return re.findall(r"```yaml\n(.*?)```", pages, re.DOTALL) + discovery

@@ -1,7 +1,7 @@
 //! Facts: the names that an expression may use for what a check saw.
 //!
 //! To add a fact, add a variant, a line in [`FACTS`], its value in [`Facts::get`], and a line in
-//! docs/assertions.md. Newer kinds list their facts in [`crate::probes`] instead.
+//! docs/reference/assertions.md. Newer kinds list their facts in [`crate::probes`] instead.
 
 use super::error::Error;
 use super::json;

@@ -14,7 +14,7 @@
 //! tells whether a phase happened.
 //!
 //! To add a name, see `fact.rs`. To add a function, see `node.rs` and `functions.rs`. Both are
-//! documented in docs/assertions.md.
+//! documented in docs/reference/assertions.md.
 
 mod error;
 mod evaluate;

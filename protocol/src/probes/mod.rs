@@ -9,8 +9,8 @@
 //! 2. Add its two lines below.
 //! 3. Add the field `foo` to [`MonitorSpec`], if it has options besides those of `login`.
 //! 4. Write its probe under `agent/src/probe/`, and add its line there.
-//! 5. Add its section to `docs/checks.md` and its example to `docs/assertions.md`. Tests compare
-//!    them with the code.
+//! 5. Add its section to `docs/reference/checks.md` and its example to
+//!    `docs/reference/assertions.md`. Tests compare them with the code.
 //! 6. Run `hyperverge-control-plane openapi > docs/openapi.json`.
 //!
 //! All other code reads the registry below.
