@@ -83,6 +83,8 @@ pub const BOARD_REMEMBERED_MS: i64 = 600_000;
 pub const CHART_POINTS: i64 = 400;
 /// Checks that a chart of measurements reads, of all regions together.
 pub const MEASURED_CHECKS: usize = 200_000;
+/// The newest checks that the board lists for a monitor.
+pub const BOARD_CHECKS: usize = 30;
 /// Monitors whose uptime is asked for at once, and days of each.
 pub const UPTIME_MONITORS: usize = 100;
 /// See [`UPTIME_MONITORS`].

@@ -71,27 +71,41 @@ pub async fn counts(
     Ok((all, failed))
 }
 
-/// Median durations over all regions of a monitor in the last 24 hours, for each half hour, µs.
+/// The median durations of a monitor in each half hour of the last 24 hours, µs.
+#[derive(Debug, Default)]
+pub struct LastDay {
+    pub all_regions: Vec<Option<i64>>,
+    pub each_region: Vec<Vec<Option<i64>>>,
+}
+
 pub async fn last_day(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitor_id: Uuid,
     now: i64,
-) -> Result<Vec<Option<i64>>, StoreError> {
+) -> Result<LastDay, StoreError> {
     const HALF_HOUR_US: i64 = DAY_US / 48;
     let until_us = (now * 1_000).div_euclid(HALF_HOUR_US) * HALF_HOUR_US + HALF_HOUR_US;
     let from_us = until_us - DAY_US;
-    let mut chart = Chart::new(from_us, HALF_HOUR_US, 48);
+    let empty = || Chart::new(from_us, HALF_HOUR_US, 48);
+    let medians = |chart: Chart| chart.points().into_iter().map(|point| point.p50).collect();
+    let (mut all, mut each_region) = (empty(), Vec::new());
     for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
+        let mut own = empty();
         let days = day_of(from_us)..=day_of(until_us);
         for (day, summary) in segments::summaries(tx, series.id, days).await? {
             for (place, quarter) in summary.quarters.iter().enumerate() {
-                chart.add_half_hours(Summary::begins_us(day, place), quarter);
+                all.add_half_hours(Summary::begins_us(day, place), quarter);
+                own.add_half_hours(Summary::begins_us(day, place), quarter);
             }
         }
-        add_rows(tx, &series, &mut chart, &(from_us..until_us)).await?;
+        for row in &results::timings(tx, series.id, &(from_us..=until_us - 1)).await? {
+            add_result(&mut all, row);
+            add_result(&mut own, row);
+        }
+        each_region.push(medians(own));
     }
-    Ok(chart.points().into_iter().map(|point| point.p50).collect())
+    Ok(LastDay { all_regions: medians(all), each_region })
 }
 
 async fn add_summaries(

@@ -7,9 +7,10 @@ use crate::{Api, Problem, Timestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::CorrectedSpan;
+use hyperverge_control_core::series::greatest_change;
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_services::reports::{CheckCounts, TimeByVerdict};
-use hyperverge_control_store::{Tx, charts, monitors, pasts, uptime};
+use hyperverge_control_store::{charts, monitors, pasts, uptime};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -39,7 +40,7 @@ struct HistoryQuery {
     from: Option<Timestamp>,
     /// The end of `time` in the answer. The default is now.
     to: Option<Timestamp>,
-    /// `true` adds `latency` to the answer, which takes longer.
+    /// `true` adds `latency` and `latency_change` to the answer, which takes longer.
     latency: Option<bool>,
     /// Whether the answer has `checks`, which takes longer. The default is `true` for one monitor.
     checks: Option<bool>,
@@ -78,6 +79,9 @@ struct MonitorHistoryView {
     /// The median duration of successful checks in all regions, in milliseconds, for each half hour
     /// of the last 24 hours. Empty without the parameter `latency`.
     latency: Vec<Option<f64>>,
+    /// For the same half hours, the greatest slowdown of any region: its median divided by its
+    /// lower quartile of that day. About 1 is as usual. Empty without the parameter `latency`.
+    latency_change: Vec<Option<f64>>,
 }
 
 /// The fields `uptime` and `time` of a monitor's history.
@@ -105,7 +109,7 @@ async fn history(
     Viewer(caller): Viewer,
     Params(query): Params<HistoryQuery>,
 ) -> Result<Json<HistoryView>, Problem> {
-    let (organisation, ids) = (caller.organisation, query.ids()?);
+    let (organisation, ids) = (caller.organisation, monitor_ids(&query.monitor)?);
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let asked = query.times(now)?;
@@ -124,9 +128,9 @@ async fn history(
         let past = pasts.remove(&id).unwrap_or_default();
         let corrected = past.corrected();
         let UptimeFigures { uptime, time } = figures(&corrected);
-        let latency = match query.latency {
-            Some(true) => latency(&mut tx, organisation, id, now).await?,
-            _ => Vec::new(),
+        let last_day = match query.latency {
+            Some(true) => charts::last_day(&mut tx, organisation, id, now).await?,
+            _ => charts::LastDay::default(),
         };
         let checks = match has_checks {
             true => Some(charts::counts(&mut tx, (organisation, id), &asked.time, now).await?),
@@ -141,7 +145,8 @@ async fn history(
             corrections: past.corrections.iter().map(CorrectedSpan::from).collect(),
             checks: checks.map(CheckCounts::new),
             days: days(&corrected, asked.first_day, now),
-            latency,
+            latency: last_day.all_regions.iter().map(|us| us.map(|us| us as f64 / 1e3)).collect(),
+            latency_change: greatest_change(&last_day.each_region),
         });
     }
     Ok(Json(HistoryView { items }))
@@ -154,18 +159,6 @@ struct Asked {
 }
 
 impl HistoryQuery {
-    fn ids(&self) -> Result<Vec<Uuid>, Problem> {
-        let ids: Result<Vec<Uuid>, _> =
-            self.monitor.split(',').map(|id| id.trim().parse()).collect();
-        let mut ids = ids.ok().filter(|ids| ids.len() <= UPTIME_MONITORS).ok_or_else(|| {
-            let rule = format!("must be 1 to {UPTIME_MONITORS} ids, separated by commas");
-            Problem::field("monitor", rule)
-        })?;
-        ids.sort_unstable();
-        ids.dedup();
-        Ok(ids)
-    }
-
     fn times(&self, now: i64) -> Result<Asked, Problem> {
         let days = self.days.unwrap_or(90);
         if !(1..=UPTIME_DAYS).contains(&days) {
@@ -192,12 +185,14 @@ fn days(timeline: &Timeline, first: i64, now: i64) -> Vec<DayView> {
     .collect()
 }
 
-async fn latency(
-    tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
-    now: i64,
-) -> Result<Vec<Option<f64>>, Problem> {
-    let medians = charts::last_day(tx, organisation, id, now).await?;
-    Ok(medians.into_iter().map(|us| us.map(|us| us as f64 / 1e3)).collect())
+/// Reads the parameter `monitor`. The ids are sorted.
+pub(super) fn monitor_ids(list: &str) -> Result<Vec<Uuid>, Problem> {
+    let ids: Result<Vec<Uuid>, _> = list.split(',').map(|id| id.trim().parse()).collect();
+    let mut ids = ids.ok().filter(|ids| ids.len() <= UPTIME_MONITORS).ok_or_else(|| {
+        let rule = format!("must be 1 to {UPTIME_MONITORS} ids, separated by commas");
+        Problem::field("monitor", rule)
+    })?;
+    ids.sort_unstable();
+    ids.dedup();
+    Ok(ids)
 }

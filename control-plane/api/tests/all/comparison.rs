@@ -92,3 +92,21 @@ async fn time_outside_the_phases_is_no_latency() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn board_lists_the_newest_checks_of_all_regions() {
+    on_both(async |store| {
+        let mut checked = Checked::new(store).await;
+        checked.slow(1, &[0], &[0]).await;
+        let path = format!("board/checks?monitor={}", checked.monitors[0]);
+        let answer = checked.get(&path).await;
+        let checks = answer["items"][0]["checks"].as_array().unwrap();
+        assert_eq!(checks.len(), 30);
+        let slow: Vec<_> = checks[..3].iter().filter(|it| it["duration"] == 2_620.0).collect();
+        assert_eq!((slow.len(), &slow[0]["region"]), (1, &json!("eu-west")));
+        let (_, other) = checked.app.organisation().await;
+        let foreign = checked.app.get(&format!("/api/v1/{path}"), &other).await;
+        assert_eq!(foreign.expect(200).json(), json!({ "items": [] }));
+    })
+    .await;
+}

@@ -189,6 +189,7 @@ fn about_outages() -> Vec<Row> {
         row(get.clone(), "/api/v1/capacity", Admin, nothing, 200),
         // The monitors stand in the query; `history.rs` tells of one that is there.
         row(get.clone(), "/api/v1/history", Viewer, nothing, 422),
+        row(get.clone(), "/api/v1/board/checks", Viewer, nothing, 422),
         row(get.clone(), "/api/v1/monitors/{id}/series", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/monitors/{id}/measurements", Viewer, nothing, 200),
         row(post.clone(), "/api/v1/imports", Editor, upload, 200),
@@ -332,6 +333,7 @@ fn about_people() -> Vec<Row> {
     let link = || json!({ "token": "x", "password": PASSWORD });
     let invited = || json!({ "email": format!("{}@example.com", unique("u")), "role": "viewer" });
     vec![
+        public(post.clone(), "/api/v1/auth/invitation", || json!({ "token": "x" }), 410),
         public(post.clone(), "/api/v1/auth/join", link, 410),
         public(post.clone(), "/api/v1/auth/reset", link, 410),
         public(get.clone(), "/api/v1/auth/methods", nothing, 200),

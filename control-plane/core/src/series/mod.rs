@@ -6,6 +6,7 @@
 //! equal failures in a row, only the first and the last keep the headers and the beginning of the
 //! answer. Everything else stays exact.
 
+mod change;
 mod chart;
 mod columns;
 mod day;
@@ -20,6 +21,7 @@ mod timings;
 use crate::history::Through;
 use crate::results::NewResult;
 
+pub use change::greatest_change;
 pub use chart::{Chart, ChartPoint, PointState};
 pub use columns::Unreadable;
 pub use day::{Day, PackedCheck};

@@ -283,3 +283,11 @@ proptest! {
         prop_assert!(found.eq(wanted.filter(|(at, _)| range.contains(at))));
     }
 }
+
+#[test]
+fn greatest_change_shows_a_quick_region_that_is_slow_for_half_the_time() {
+    let steps = |ms: [i64; 5]| ms.map(|ms| (ms > 0).then_some(ms * 1_000)).to_vec();
+    let regions = [steps([300, 300, 300, 300, 0]), steps([45, 45, 195, 195, 0]), steps([0; 5])];
+    let changes = hyperverge_control_core::series::greatest_change(&regions);
+    assert_eq!(changes, [Some(1.0), Some(1.0), Some(4.0), Some(4.0), None]);
+}

@@ -39,7 +39,7 @@ pub use outcomes::Outcomes;
 pub use read::{Filter, Position, StoredResult, page, seen};
 pub(crate) use recent::recent;
 pub use search::{Found, search};
-pub use span::{Direction, count, span};
+pub use span::{Direction, count, latest, span};
 pub use spans::{SeriesRange, spans};
 pub use timings::timings;
 

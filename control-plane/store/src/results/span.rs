@@ -57,6 +57,22 @@ pub async fn span(
     selected(tx, series, &Selection::all(range, direction, most)).await
 }
 
+/// The newest `most` dated results of a series, the newest first.
+/// It unpacks no day if there are enough rows.
+pub async fn latest(
+    tx: &mut Tx,
+    series: &Series,
+    most: usize,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let selection = Selection::all(0..=i64::MAX, Direction::NewestFirst, most);
+    let mut found = selected_recent(tx, series, &selection).await?;
+    if found.len() < most {
+        found = selected(tx, series, &selection).await?;
+    }
+    found.retain(|check| check.row.burst_index >= 0);
+    Ok(selection.first_of(found))
+}
+
 /// Like [`span`]. With a rare outcome it reads the whole range, so the caller must limit that.
 pub(super) async fn selected(
     tx: &mut Tx,

@@ -2,6 +2,7 @@
 //!
 //! Consoles call it every two seconds. `kept` caches the monitors for all of them.
 
+mod checks;
 mod items;
 mod kept;
 mod page;
@@ -22,7 +23,10 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default().routes(routes!(board)).routes(routes!(page::page))
+    OpenApiRouter::default()
+        .routes(routes!(board))
+        .routes(routes!(page::page))
+        .routes(routes!(checks::checks))
 }
 
 /// The time of the client's last answer.

@@ -1,0 +1,77 @@
+//! `GET /board/checks`: the newest checks of the monitors that a list shows.
+
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::limits::BOARD_CHECKS;
+use crate::v1::history::monitor_ids;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_control_core::latency::duration_us;
+use hyperverge_control_store::{history, results, series};
+use hyperverge_protocol::outcome::Outcome;
+use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// The monitors.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ChecksQuery {
+    /// The ids of 1 to 100 monitors, separated by commas.
+    monitor: String,
+}
+
+/// The newest checks of monitors.
+#[derive(Serialize, utoipa::ToSchema)]
+pub(super) struct BoardChecks {
+    /// The monitors, sorted by id. Those that no region has checked may be left out.
+    items: Vec<MonitorChecks>,
+}
+
+/// The newest checks of a monitor.
+#[derive(Serialize, utoipa::ToSchema)]
+struct MonitorChecks {
+    monitor: Uuid,
+    /// At most 30 checks of all regions, the newest first.
+    checks: Vec<BoardCheck>,
+}
+
+/// A check, in brief.
+#[derive(Serialize, utoipa::ToSchema)]
+struct BoardCheck {
+    region: String,
+    due_at: Timestamp,
+    outcome: Outcome,
+    /// The duration in milliseconds.
+    duration: f64,
+}
+
+/// Returns the outcome and the duration of the newest checks, for many monitors at once.
+#[utoipa::path(get, path = "/board/checks", tag = "monitors", operation_id = "get_board_checks",
+    params(ChecksQuery), responses((status = 200, body = BoardChecks)))]
+pub(super) async fn checks(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<ChecksQuery>,
+) -> Result<Json<BoardChecks>, Problem> {
+    let ids = monitor_ids(&query.monitor)?;
+    let mut tx = api.shared.store.read().await?;
+    let mut found: BTreeMap<Uuid, Vec<BoardCheck>> = BTreeMap::new();
+    for series in series::of_monitors(&mut tx, caller.organisation, ids).await? {
+        let latest = results::latest(&mut tx, &series, BOARD_CHECKS).await?;
+        let checks = found.entry(series.monitor_id).or_default();
+        checks.extend(latest.iter().map(|check| BoardCheck {
+            region: series.region.clone(),
+            due_at: Timestamp(check.row.due_us / 1_000),
+            outcome: history::outcome(check.row.outcome),
+            duration: duration_us(&check.row) as f64 / 1e3,
+        }));
+        checks.sort_by_key(|check| Reverse(check.due_at.0));
+        checks.truncate(BOARD_CHECKS);
+    }
+    let items = found.into_iter().map(|(monitor, checks)| MonitorChecks { monitor, checks });
+    Ok(Json(BoardChecks { items: items.collect() }))
+}
