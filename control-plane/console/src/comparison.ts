@@ -1,16 +1,16 @@
 // Grades a region's figures against its usual ones, and against the other regions.
 import { greatest, group, median } from "d3-array";
-import type { RegionFigures } from "./api/types";
-import { exactMillis, millis, moment, percent } from "./time";
-import { PHASE, PHASES } from "./words";
+import type { RegionFigures, Slowdown } from "./api/types";
+import { exactMillis, millis, percent, span, stamp } from "./time";
+import { PHASE, PHASES, type State } from "./words";
 
 export const QUANTILES = ["p50", "p95", "p99"] as const;
 export type Quantile = (typeof QUANTILES)[number];
 export const MEASURES = ["change", "availability", ...QUANTILES] as const;
 export type Measure = (typeof MEASURES)[number];
 
-/** `none` has no figure. */
-export type Grade = "none" | "usual" | "notable" | "severe";
+/** `none` has no figure, and `past` is a slowdown that has ended. */
+export type Grade = "none" | "usual" | "past" | "notable" | "severe";
 
 export interface Cell {
   grade: Grade;
@@ -29,7 +29,7 @@ const QUANTILE_LEGEND = [`${NOTABLE_RATIO}× the other regions' median`, `${SEVE
 
 /** What `notable` and `severe` mean. */
 export const LEGEND: Record<Measure, readonly [string, string]> = {
-  change: ["slower than usual", `${SEVERE_CHANGE}× as slow or more, or only failures`],
+  change: ["slower than usual now", `${SEVERE_CHANGE}× as slow or more, or only failures`],
   availability: ["some checks failed", `below ${SEVERE_AVAILABILITY * 100}%`],
   p50: QUANTILE_LEGEND,
   p95: QUANTILE_LEGEND,
@@ -40,10 +40,26 @@ export const LEGEND: Record<Measure, readonly [string, string]> = {
 export const elsewhere = (all: RegionFigures[], region: string, measure: Measure): number | undefined =>
   median(all.filter((one) => one.region !== region), (one) => one[measure]);
 
-function changeCell({ change, slowdowns, band, p50 }: RegionFigures): Cell {
-  if (typeof change !== "number") return { grade: "none", text: "learning" };
-  const isSlow = slowdowns.length > 0 || (p50 ?? 0) > (band?.limit ?? Infinity);
-  return { grade: !isSlow ? "usual" : change >= SEVERE_CHANGE ? "severe" : "notable", text: `${change.toFixed(change < 10 ? 1 : 0)}×` };
+const ongoing = (slowdowns: Slowdown[]): Slowdown | undefined => slowdowns.find(({ ended_at }) => !ended_at);
+const excess = ({ observed, usual }: Slowdown): number => observed - usual;
+
+/** What is wrong in a region now, whatever the range. */
+export function presentOf({ state, slowdowns }: RegionFigures): { state: State; text: string } | null {
+  if (state === "down") return { state, text: "Down now" };
+  if (state === "degraded") return { state, text: "Degraded now" };
+  if (state !== "up") return { state: "unknown", text: "No data now" };
+  return ongoing(slowdowns) ? { state: "degraded", text: "Slow now" } : null;
+}
+
+function changeCell({ change: worst, slowdowns, band, p50 }: RegionFigures): Cell {
+  if (typeof worst !== "number") return { grade: "none", text: "learning" };
+  const present = ongoing(slowdowns);
+  // The API's figure is that of the worst slowdown, which may have ended.
+  const change = present && band && present !== greatest(slowdowns, excess) ? 1 + excess(present) / band.usual : worst;
+  const text = `${change.toFixed(change < 10 ? 1 : 0)}×`;
+  if (!present && slowdowns.length > 0) return { grade: "past", text };
+  const isSlow = present !== undefined || (p50 ?? 0) > (band?.limit ?? Infinity);
+  return { grade: !isSlow ? "usual" : change >= SEVERE_CHANGE ? "severe" : "notable", text };
 }
 
 function quantileCell(ms: number, others = ms): Cell {
@@ -64,14 +80,15 @@ export function cellOf(one: RegionFigures, all: RegionFigures[], measure: Measur
 }
 
 export const standsOut = (one: RegionFigures, all: RegionFigures[], measure: Measure): boolean =>
-  one.state !== "up" || one.failed > 0 || ["notable", "severe"].includes(cellOf(one, all, measure).grade);
+  presentOf(one) !== null || one.failed > 0 || ["past", "notable", "severe"].includes(cellOf(one, all, measure).grade);
 
-/** The phase and the start of the worst slowdown, or the median without one. */
+/** The phase and the start of the present slowdown, else the end of the worst one, else the median. */
 export function changeNote({ slowdowns, p50 }: RegionFigures, now: number): string {
-  const worst = greatest(slowdowns, ({ observed, usual }) => observed - usual);
+  const worst = ongoing(slowdowns) ?? greatest(slowdowns, excess);
   if (!worst) return millis(p50);
+  if (worst.ended_at) return `for ${span(Date.parse(worst.ended_at) - Date.parse(worst.started_at))}, ended ${stamp(worst.ended_at, now)}`;
   const phase = PHASES.find((one) => one === worst.phase);
-  return `${phase ? `${PHASE[phase]} ` : ""}${millis(worst.observed)}${worst.ended_at ? "," : " since"} ${moment(worst.started_at, now)}`;
+  return `${phase ? `${PHASE[phase]} ` : ""}${millis(worst.observed)} since ${stamp(worst.started_at, now)}`;
 }
 
 /** The region to look at first: the one with the greatest slowdown, else with the most failures. */

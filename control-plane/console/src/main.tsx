@@ -10,25 +10,23 @@ import "./styles/regions.css";
 import "./styles/reports.css";
 import "./colours";
 import "./keys";
-import { Activity, Bell, Columns3, FileText, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, Target, TriangleAlert, Wrench } from "lucide-preact";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { behindSeconds, isEmpty, live, silentSince } from "./api/board";
+import { behindSeconds, isEmpty, silentSince } from "./api/board";
 import { expired, resume, signedIn } from "./api/client";
-import { useLoad } from "./api/load";
+import { OpenIncidents, useOpenIncidents } from "./api/incidents";
 import { Monitors } from "./pages/monitors";
 import { Choose, SignIn, SignInAgain } from "./pages/sign-in";
-import { Find, finding } from "./parts/find";
+import { Find } from "./parts/find";
 import { GeneratedNote } from "./parts/generated";
 import { KeysHelp } from "./parts/keys-help";
 import { lazy } from "./parts/lazy";
-import { News } from "./parts/news";
+import { Navigation } from "./parts/navigation";
 import { Page } from "./parts/page";
 import { Undo } from "./parts/undo";
-import { go, href, path } from "./routes";
-import { clock, plural, showUtc, span, utc } from "./time";
+import { go, href, path, readdress } from "./routes";
+import { clock, span } from "./time";
 
-const Compare = lazy(async () => (await import("./pages/compare")).Compare);
 const EditPage = lazy(async () => (await import("./pages/edit")).EditPage);
 const ImportPage = lazy(async () => (await import("./pages/import")).ImportPage);
 const IncidentPage = lazy(async () => (await import("./pages/incident")).IncidentPage);
@@ -48,22 +46,11 @@ const Start = lazy(async () => (await import("./pages/start")).Start);
 const StatusPages = lazy(async () => (await import("./pages/status-pages")).StatusPages);
 const WhatIf = lazy(async () => (await import("./pages/what-if")).WhatIf);
 
-const NAVIGATION = [
-  ["Monitors", "/", LayoutGrid],
-  ["Incidents", "/incidents", TriangleAlert],
-  ["Compare", "/compare", Columns3],
-  ["SLOs", "/objectives", Target],
-  ["Reports", "/reports", FileText],
-  ["Regions", "/regions", Globe],
-  ["Notifications", "/notifications", Bell],
-  ["Maintenance", "/maintenance", Wrench],
-  ["Status pages", "/status-pages", Megaphone],
-  ["Secrets", "/secrets", KeyRound],
-  ["Settings", "/settings", Gear],
-] as const;
-
-/** Phones have room for these; Find leads to the others. */
-const PHONE: string[] = ["/", "/incidents", "/compare"];
+/** An old address. Its query stays. */
+function Moved({ to }: { to: string }): null {
+  useEffect(() => readdress(href(to) + location.search), [to]);
+  return null;
+}
 
 function Content(): JSX.Element {
   const [, place = "", id, act, time = ""] = path.value.split("/");
@@ -80,7 +67,7 @@ function Content(): JSX.Element {
       return <MonitorPage key={id} id={id} />;
     case "import": return <ImportPage />;
     case "incidents": return id ? <IncidentPage key={id} id={id} /> : <Incidents />;
-    case "compare": return <Compare />;
+    case "compare": return <Moved to="/regions" />;
     case "objectives": return <Objectives />;
     case "reports": return <Reports />;
     case "regions": return id ? <RegionPage key={id} name={id} /> : <Regions />;
@@ -92,32 +79,6 @@ function Content(): JSX.Element {
     case "manual": return <Manual />;
     default: return <Page title="Not found"><p class="nothing">There is no such page. <a href={href("/")}>Monitors</a></p></Page>;
   }
-}
-
-function Navigation(): JSX.Element {
-  const open = useLoad("/incidents", { query: { state: "unresolved", limit: 100 } }, 5).data?.items;
-  const count = open?.length ?? 0;
-  const here = `/${path.value.split("/")[1]?.replace(/^(monitors|start)$/, "") ?? ""}`;
-  const regions = live.value?.regions.length ?? 0;
-  return (
-    <nav class="navigation" aria-label="Pages">
-      <a class="brand" href={href("/")}><Activity aria-hidden="true" /> HyperVerge</a>
-      <button type="button" class="search" onClick={() => { finding.value = true; }}>
-        <Search aria-hidden="true" /> <span>Find<i class="phone">, more</i></span> <kbd>Ctrl K</kbd>
-      </button>
-      {NAVIGATION.map(([name, to, Icon]) => (
-        <a key={to} class={PHONE.includes(to) ? "" : "wide"} href={href(to)} aria-current={here === to ? "page" : undefined}>
-          <Icon aria-hidden="true" /> <span>{name}</span>
-          {to === "/incidents" && count > 0 && <b class="count">{count}</b>}
-        </a>
-      ))}
-      <p class="life">
-        {silentSince.value === null ? "Live" : "Not live"} <small>{plural(regions, "region")}</small>
-        <button type="button" title="Changes all times between UTC and this browser's zone" onClick={() => showUtc(!utc.value)}>{utc.value ? "UTC" : "Local time"}</button>
-      </p>
-      <News incidents={open} />
-    </nav>
-  );
 }
 
 /** Our own silence must not look like quiet. */
@@ -139,8 +100,12 @@ function App(): JSX.Element | null {
   if (path.value === "/join" || path.value === "/reset") return <Choose isNew={path.value === "/join"} />;
   if (signedIn.value === null) return error ? <p class="nothing refused" role="alert">The control plane does not answer: {error}</p> : null;
   if (!signedIn.value) return path.value.split("/")[1] === "manual" ? <main id="content" class="alone" tabIndex={-1}><Manual /></main> : <SignIn />;
+  return <SignedIn />;
+}
+
+function SignedIn(): JSX.Element {
   return (
-    <>
+    <OpenIncidents.Provider value={useOpenIncidents()}>
       <a class="skip" href="#content">Skip to content</a>
       <Navigation />
       <main id="content" tabIndex={-1}>
@@ -152,7 +117,7 @@ function App(): JSX.Element | null {
       <Find />
       <KeysHelp />
       {expired.value && <SignInAgain />}
-    </>
+    </OpenIncidents.Provider>
   );
 }
 

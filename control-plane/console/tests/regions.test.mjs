@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
-const { cellOf, isOdd, mostUnusual } = (await runnerImport("./src/comparison.ts")).module;
+const { cellOf, changeNote, isOdd, mostUnusual, presentOf } = (await runnerImport("./src/comparison.ts")).module;
 const { incidentBadge, incidentState } = (await runnerImport("./src/incident.ts")).module;
 const { around, between, rangeOf } = (await runnerImport("./src/range.ts")).module;
 const { SIZE, scaleOf } = (await runnerImport("./src/scale.ts")).module;
@@ -60,6 +60,14 @@ test("a change within the band is usual, and the region with a slowdown is shown
   const [calm, slow] = [figures("a", { p50: 3, change: 3, band: { usual: 1, limit: 26 } }), figures("b", { change: 2, slowdowns: [{}] })];
   assert.deepEqual([calm, slow].map((one) => cellOf(one, [calm, slow], "change").grade), ["usual", "notable"]);
   assert.equal(mostUnusual([calm, slow]), slow);
+});
+
+test("a slowdown that ended is past and shows its end, and a present one comes before a worse one", () => {
+  const ended = { started_at: new Date(0).toISOString(), ended_at: new Date(300_000).toISOString(), usual: 80, observed: 800 };
+  const [over, again] = [[ended], [{ started_at: new Date(400_000).toISOString(), usual: 80, observed: 160 }, ended]].map((slowdowns) => figures("a", { state: "up", change: 10, slowdowns }));
+  assert.deepEqual([over, again].map((one) => cellOf(one, [one], "change")), [{ grade: "past", text: "10×" }, { grade: "notable", text: "2.0×" }]);
+  assert.deepEqual([over, again, { ...over, state: "down" }].map((one) => presentOf(one)?.text), [undefined, "Slow now", "Down now"]);
+  assert.match(changeNote(over, NOW), /^for 5 min, ended \d/);
 });
 
 test("an address differs only from one that half of the regions have", () => {

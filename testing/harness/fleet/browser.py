@@ -33,6 +33,11 @@ class Browser:
         """Waits for the script to print `ready`."""
         self.case.assertEqual(self.process.stdout and self.process.stdout.readline(), "ready\n")
 
+    def step(self, truth: Mapping[str, object]) -> None:
+        """Passes the script one line of what the pages must show, and waits until it has seen that."""
+        print(json.dumps(truth), file=self.process.stdin, flush=True)
+        self.wait_until_ready()
+
     def expect(self, truth: Mapping[str, object]) -> None:
         """Passes the script what the pages must show, and waits for its verdict."""
         print(self.process.communicate(json.dumps(truth), 6 * DEADLINE)[0], flush=True)

@@ -32,7 +32,7 @@ async function readMonitor(page) {
 
 async function readComparison(page) {
   const names = page.locator(".compared tbody th a");
-  await page.goto(`${BASE}/ui/compare?by=p99`);
+  await page.goto(`${BASE}/ui/regions?by=p99`);
   await page.locator(".compared .figure.severe").first().waitFor(WITHIN);
   await page.getByRole("link", { name: new RegExp(`${dead}: .*no data now`) }).first().waitFor(WITHIN);
   const first = await names.allInnerTexts();
@@ -40,7 +40,7 @@ async function readComparison(page) {
   await names.getByText(first[0]).waitFor({ state: "detached", ...WITHIN });
   assert.deepEqual([...first, ...(await names.allInnerTexts())].sort(), monitors);
   for (const [filter, only] of [[() => page.getByLabel("Label").selectOption("team:shop"), monitors[0]], [() => page.getByLabel("Filter monitors").fill(" SERVICE-07"), monitors[7]]]) {
-    await page.goto(`${BASE}/ui/compare`);
+    await page.goto(`${BASE}/ui/regions`);
     await names.nth(1).waitFor(WITHIN);
     await filter();
     await names.nth(1).waitFor({ state: "detached", ...WITHIN });
@@ -48,7 +48,7 @@ async function readComparison(page) {
   }
 }
 
-const views = [["start", `${BASE}/ui/`, ".differences"], ["compare", `${BASE}/ui/compare`, ".tile"], ["quantile", `${BASE}/ui/compare?by=p95`, ".tile"], ["region", `${BASE}/ui/regions/${slow}`, ".figures"], ["monitor", monitorPage, ".plot"]];
+const views = [["start", `${BASE}/ui/`, ".differences"], ["compare", `${BASE}/ui/regions`, ".tile"], ["quantile", `${BASE}/ui/regions?by=p95`, ".tile"], ["region", `${BASE}/ui/regions/${slow}`, ".figures"], ["monitor", monitorPage, ".plot"]];
 for (const [size, options] of [["wide", {}], ["narrow", { viewport: NARROW }]]) {
   for (const colorScheme of ["light", "dark"]) {
     const page = await open({ ...options, colorScheme });

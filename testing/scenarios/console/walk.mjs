@@ -133,7 +133,7 @@ async function look(page, path, name) {
 }
 
 async function changeFleet(page) {
-  await page.goto(`${BASE}/ui/regions`);
+  await page.goto(`${BASE}/ui/regions?view=agents`);
   await page.getByRole("button", { name: "Drain" }).first().click();
   await page.getByText("draining, last seen").waitFor(WITHIN);
   await page.getByRole("button", { name: "Resume" }).click();
@@ -153,7 +153,7 @@ await changeFleet(first);
 const pages = {
   monitors: "/ui/", monitor, edit: `${monitor}/edit`, "what-if": `${monitor}/what-if`,
   moment: `${monitor}/at/${new Date().toISOString()}`, new: "/ui/monitors/new", incidents: "/ui/incidents", incident,
-  compare: "/ui/compare", region: "/ui/regions/eu-west", regions: "/ui/regions", notifications: "/ui/notifications", maintenance: "/ui/maintenance", "status-pages": "/ui/status-pages", status: "/status/acme", subscribe: "/status/acme/subscribe", settings: "/ui/settings",
+  compare: "/ui/compare", region: "/ui/regions/eu-west", regions: "/ui/regions?view=agents", notifications: "/ui/notifications", maintenance: "/ui/maintenance", "status-pages": "/ui/status-pages", status: "/status/acme", subscribe: "/status/acme/subscribe", settings: "/ui/settings",
   secrets: "/ui/secrets", people: "/ui/settings?part=people", tokens: "/ui/settings?part=tokens", audit: "/ui/settings?part=audit", join: "/ui/join#x",
   start: "/ui/start", import: "/ui/import", organisation: "/ui/settings?part=organisation",
 };

@@ -35,3 +35,13 @@ export async function wantHistory(monitors: BoardItem[]): Promise<void> {
     for (const id of wanted.keys()) newest.delete(id);
   }
 }
+
+/** The uptime of 90 days by monitor, for a list that is sorted by it. */
+export async function readUptimes(ids: string[]): Promise<Map<string, number | null>> {
+  const uptimes = new Map<string, number | null>();
+  for (let first = 0; first < ids.length; first += MOST) {
+    const { items } = await answer(api.GET("/history", { params: { query: { days: 1, checks: false, monitor: ids.slice(first, first + MOST).join(",") } } }));
+    for (const { monitor, uptime } of items) uptimes.set(monitor, uptime["90"] ?? null);
+  }
+  return uptimes;
+}

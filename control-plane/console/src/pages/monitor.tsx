@@ -1,5 +1,6 @@
 // One monitor: how it stands, its uptime, latency by region, its checks and incidents.
 import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
 import { askNow, live, stateOfMonitor } from "../api/board";
 import { answer, api, byId, now } from "../api/client";
 import { Subject, useLoad } from "../api/load";
@@ -26,7 +27,7 @@ import { did } from "../parts/undo";
 import { When } from "../parts/when";
 import { type Preset, rangeOf } from "../range";
 import { MonitorCorrections } from "../reports/corrections";
-import { go, href, query } from "../routes";
+import { go, href, monitorHref, query, readdress } from "../routes";
 import { BackToStart } from "../start/back";
 import { lasted, milliseconds, percent } from "../time";
 import { deletionQuestion } from "../words";
@@ -39,7 +40,11 @@ export const MonitorPage = ({ id }: { id: string }): JSX.Element => <Subject.Pro
 
 function Parts({ id }: { id: string }): JSX.Element {
   const { data: monitor, error, reload } = useLoad("/monitors/{id}", { path: { id } }, 15);
-  if (!monitor) return <Page title="Monitor"><Nothing error={error} loaded={false}> </Nothing></Page>;
+  // The address may have a name. The live state and some requests need the id, which also survives a rename.
+  useEffect(() => {
+    if (monitor && monitor.id !== id) readdress(monitorHref(monitor.id) + location.search);
+  }, [monitor?.id]);
+  if (monitor?.id !== id) return <Page title="Monitor"><Nothing error={error} loaded={false}> </Nothing></Page>;
   const state = toState(live.value?.items.get(monitor.id)?.verdict ?? monitor.state.verdict, monitor.enabled);
   const isJob = monitor.kind === "heartbeat";
   const mayAsk = monitor.enabled && !isJob && may("editor");
@@ -102,7 +107,7 @@ function Uptime({ id, name }: { id: string; name: string }): JSX.Element {
   const isNarrow = useNarrow();
   const shares = [["24 h", "1"], ["7 days", "7"], ["30 days", "30"], ["90 days", "90"]] as const;
   const numbers = item && (
-    <dl class="numbers">
+    <dl class="uptimes">
       {shares.map(([text, days]) => (
         <div key={days}>
           <dt>{text}</dt>
@@ -113,9 +118,10 @@ function Uptime({ id, name }: { id: string; name: string }): JSX.Element {
     </dl>
   );
   return (
-    <Card title="Uptime" aside={numbers}>
+    <Card title="Uptime" class="uptime-card">
       {item ? (
         <>
+          {numbers}
           <DayStrip days={item.days} watchedSince={item.watched_since} now={now()} count={isNarrow ? 45 : 90} />
           <div class="ends"><span>{isNarrow ? 45 : 90} days ago</span><span>today</span></div>
           <MonitorCorrections name={name} corrections={item.corrections ?? []} reload={reload} />

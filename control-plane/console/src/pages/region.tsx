@@ -25,7 +25,7 @@ export function RegionPage({ name }: { name: string }): JSX.Element {
     return <Page title={name} under={UNDER}><Nothing error={error} loaded={data !== undefined}>No region has this name. It may have been renamed. <a href={href("/regions")}>Regions</a></Nothing></Page>;
   }
   return (
-    <Page title={region.name} under={UNDER} badge={region.private && <span class="badge">Private</span>} actions={<a class="button" href={href("/compare")}>Compare regions</a>}>
+    <Page title={region.name} under={UNDER} badge={region.private && <span class="badge">Private</span>} actions={<a class="button" href={href("/regions")}>Compare regions</a>}>
       <RegionDifferences region={region.name} />
       <Card title="Agents"><Agents region={region.name} /></Card>
       <Comparison measures={QUANTILES} region={region.name}>

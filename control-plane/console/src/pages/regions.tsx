@@ -1,18 +1,39 @@
-// Regions and their agents.
+// The regions: how each stands now, their comparison, and their agents.
 import type { JSX } from "preact";
+import { isEmpty, live } from "../api/board";
 import { useLoad } from "../api/load";
 import { may } from "../api/me";
+import { usePresent } from "../overview/present";
+import { RegionTiles } from "../overview/tiles";
 import { Agents } from "../parts/agents";
+import { Differences } from "../parts/differences";
 import { Enrol } from "../parts/enrol";
+import { Tabs } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
 import { RegionForm } from "../parts/region-form";
+import { RegionGrid } from "../parts/region-grid";
 import { Versions } from "../parts/versions";
-import { href, regionHref } from "../routes";
+import { href, narrow, query, regionHref } from "../routes";
+
+const VIEWS = [["compare", "Compare"], ["agents", "Agents"]] as const;
 
 export function Regions(): JSX.Element {
+  const { regions, differences } = usePresent();
+  const hasComparison = !isEmpty.value && live.value?.regions.length !== 0;
+  const view = VIEWS.find(([word]) => word === query.value.get("view"))?.[0] ?? (hasComparison ? "compare" : "agents");
+  return (
+    <Page title="Regions" badge={<Tabs label="View" value={view} options={VIEWS} choose={(chosen) => narrow({ view: chosen })} />}
+      actions={view === "compare" && may("admin") && <a class="button main" href={href("/regions?view=agents")}>Add a region</a>}>
+      <div class="glance"><RegionTiles regions={regions} /></div>
+      {view === "compare" ? <><Differences loaded={differences} /><RegionGrid /></> : <Fleet />}
+    </Page>
+  );
+}
+
+function Fleet(): JSX.Element {
   const regions = useLoad("/regions", { query: { limit: 200 } }, 5);
   return (
-    <Page title="Regions" actions={<a class="button" href={href("/compare")}>Compare regions</a>}>
+    <>
       {may("admin") && <Card title="Place an agent"><Enrol reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} /></Card>}
       <Versions />
       {regions.data?.items.map((region) => (
@@ -22,6 +43,6 @@ export function Regions(): JSX.Element {
         </Card>
       ))}
       {(!regions.data || regions.data.items.length === 0) && <Nothing error={regions.error} loaded={regions.data !== undefined}>No region yet.</Nothing>}
-    </Page>
+    </>
   );
 }

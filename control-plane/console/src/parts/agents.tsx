@@ -41,7 +41,7 @@ export function Agents({ region }: { region: string }): JSX.Element {
           {agents.map((agent) => {
             const [state, words] = standing(agent);
             return (
-              <tr key={agent.id}>
+              <tr key={agent.id} id={agent.id}>
                 <td title={agent.id}><b>{agent.host_name}</b>{agent.ephemeral && " (ephemeral)"}</td>
                 <td><Glyph state={state} /> {words}</td>
                 <td>{agent.version}</td>

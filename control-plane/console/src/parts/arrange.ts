@@ -1,6 +1,7 @@
 // Which monitors a list shows, and in what order.
 import { useCallback, useRef, useState } from "preact/hooks";
 import type { BoardItem } from "../api/types";
+import { compare, nameKey } from "../overview/sorting";
 import { ORDER, type State } from "../words";
 import { toState } from "./glyph";
 
@@ -20,13 +21,8 @@ export function order(a: BoardItem, b: BoardItem): number {
   const place = ORDER.indexOf(stateOf(a)) - ORDER.indexOf(stateOf(b));
   if (place !== 0) return place;
   const isWrong = stateOf(a) === "down" || stateOf(a) === "degraded";
-  return (isWrong ? Date.parse(b.since) - Date.parse(a.since) : Number(failsSomewhere(b)) - Number(failsSomewhere(a))) || compare(sortKey(a), sortKey(b));
+  return (isWrong ? Date.parse(b.since) - Date.parse(a.since) : Number(failsSomewhere(b)) - Number(failsSomewhere(a))) || compare(nameKey(a), nameKey(b));
 }
-
-const sortKey = ({ title, name }: BoardItem): string => title?.toLowerCase() ?? name;
-
-/** Far quicker than a collation, and as good for ASCII. */
-const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** What stands above the monitors that share a label's value. */
 export interface Head {

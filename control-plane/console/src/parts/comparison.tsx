@@ -79,7 +79,8 @@ export const Figure = ({ cell: { grade, text }, measure }: { cell: Cell; measure
 
 export const GradeLegend = ({ measure }: { measure: Measure }): JSX.Element => (
   <p class="legend">
-    {measure === "change" && <span>The duration as a multiple of the region's usual one, in its worst slowdown if it had any.</span>}
+    {measure === "change" && <span>The duration as a multiple of the region's usual one.</span>}
+    {measure === "change" && <Figure cell={{ grade: "past", text: "a slowdown that has ended" }} measure={measure} />}
     <Figure cell={{ grade: "notable", text: LEGEND[measure][0] }} measure={measure} />
     <Figure cell={{ grade: "severe", text: LEGEND[measure][1] }} measure={measure} />
   </p>

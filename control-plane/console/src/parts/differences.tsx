@@ -5,6 +5,7 @@ import { titleOf } from "../api/board";
 import { now } from "../api/client";
 import { type Loaded, useLoad } from "../api/load";
 import type { PageRegionDifference, RegionDifference } from "../api/types";
+import { sentence } from "../errors";
 import { href, monitorHref, regionHref } from "../routes";
 import { full, plural, stamp } from "../time";
 import { Glyph } from "./glyph";
@@ -21,9 +22,9 @@ export const useDifferences = (only: { region?: string; monitor?: string } = {})
 
 const keyOf = ({ region, kind, cause, what }: RegionDifference): string => `${region} ${kind} ${cause ?? what}`;
 
-const Since = ({ at }: { at: string }): JSX.Element => <>since <time dateTime={at} title={full(at)}>{stamp(at, now())}</time></>;
+export const Since = ({ at }: { at: string }): JSX.Element => <>since <time dateTime={at} title={full(at)}>{stamp(at, now())}</time></>;
 
-const Place = ({ region }: { region?: string | null }): JSX.Element => <a href={region ? regionHref(region) : href("/compare")}><b>{region ?? "All regions"}</b></a>;
+const Place = ({ region }: { region?: string | null }): JSX.Element => <a href={region ? regionHref(region) : href("/regions")}><b>{region ?? "All regions"}</b></a>;
 
 interface DifferencesProps {
   loaded: Loaded<PageRegionDifference>;
@@ -35,13 +36,13 @@ interface DifferencesProps {
 
 export function Differences({ loaded: { data, error }, most = SHOWN, isDetailed }: DifferencesProps): JSX.Element | null {
   const [isWhole, setWhole] = useState(false);
-  if (error) return <p class="nothing refused" role="alert">The differences between regions could not be loaded: {error}.</p>;
+  if (error) return <p class="nothing refused" role="alert">The differences between regions could not be loaded. {sentence(error)}</p>;
   if (!data || data.items.length === 0) return null;
   const hidden = isWhole ? 0 : data.items.length - most;
   return (
-    <ul class="card differences" aria-label="Differences between regions">
+    <ul class="differences" aria-label="Differences between regions">
       {data.items.slice(0, isWhole ? undefined : most).map((difference) => (
-        <li key={keyOf(difference)}>
+        <li key={keyOf(difference)} class={difference.kind === "failing" ? "down" : "degraded"}>
           <Glyph state={difference.kind === "failing" ? "down" : "degraded"} />
           <div>
             <p>
@@ -67,7 +68,7 @@ function Affected({ difference, isDetailed }: { difference: RegionDifference; is
           {isDetailed && (monitor.what !== what || monitor_count > 1) && <>, <Since at={monitor.since} />: {monitor.what}</>}
         </li>
       ))}
-      {monitor_count > named.length && <li><a href={region ? regionHref(region) : href("/compare")}>and {(monitor_count - named.length).toLocaleString()} more</a></li>}
+      {monitor_count > named.length && <li><a href={region ? regionHref(region) : href("/regions")}>and {(monitor_count - named.length).toLocaleString()} more</a></li>}
     </ul>
   );
 }

@@ -1,26 +1,23 @@
 // Monitors by regions. Only the rows in sight are in the document.
-import { memo } from "preact/compat";
-import type { JSX } from "preact";
-import { useCallback, useEffect, useRef } from "preact/hooks";
-import { now } from "../api/client";
-import { type LoadedHistory, histories, wantHistory } from "../api/history";
+import type { ComponentChildren, JSX, RefObject } from "preact";
+import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { newestChecks, statesOf, wantChecks } from "../api/checks";
+import { histories, wantHistory } from "../api/history";
 import { may } from "../api/me";
 import type { BoardItem, RegionDifference } from "../api/types";
-import { href, regionHref } from "../routes";
-import { full, percent, span } from "../time";
-import { fits } from "../uptime";
-import { type Head, type Line, stateOf } from "./arrange";
+import { MOST_BY_UPTIME, type Sorting, nextSorting } from "../overview/sorting";
+import { href, narrow } from "../routes";
+import type { Line } from "./arrange";
 import { choose, chosen } from "./bulk";
-import { Glyph } from "./glyph";
+import { GroupRow, type Layout, Row, lasted } from "./matrix-row";
 import { useNarrow, useRows } from "./rows";
-import { RegionLine, Seats } from "./seats";
-import { DayStrip, Spark } from "./strip";
+import "./matrix.css";
 
-/** How often the list looks for uptime that is too old. */
+/** How often the list looks for checks and uptime that are too old. */
 const AGAIN_MS = 10_000;
-
-/** With more, a failing region could be scrolled out of sight. Each row then names those that are not well. */
-const MOST_COLUMNS = 8;
+/** Widths of `matrix.css`: a region's column, the line that replaces these, and the rest without and with the past. */
+const WIDTH = { region: 94, line: 340, brief: 464, whole: 680 };
+const HEIGHT = { row: 56, phone: 100 };
 
 interface MatrixProps {
   lines: Line[];
@@ -28,52 +25,44 @@ interface MatrixProps {
   differences: RegionDifference[];
   /** Folds a group, or opens it. */
   fold: (group: string) => void;
+  sorting: Sorting;
+  sortsByUptime: boolean;
 }
 
-export function Matrix({ lines, regions, differences, fold }: MatrixProps): JSX.Element {
+export function Matrix({ lines, regions, differences, fold, sorting, sortsByUptime }: MatrixProps): JSX.Element {
   const isNarrow = useNarrow();
-  const hasColumns = !isNarrow && regions.length <= MOST_COLUMNS;
+  const [table, width] = useWidth();
+  // A failing region must not be scrolled out of sight. Without room for all, each row names those that are not well.
+  const hasColumns = !isNarrow && width >= WIDTH.brief + regions.length * WIDTH.region;
+  const layout: Layout = isNarrow ? "phone" : width >= WIDTH.whole + (hasColumns ? regions.length * WIDTH.region : WIDTH.line) ? "whole" : "brief";
   const mayChoose = !isNarrow && may("editor");
-  const height = isNarrow ? 84 : 36;
+  const height = isNarrow ? HEIGHT.phone : HEIGHT.row;
   const { list, first, last } = useRows(lines.length, height);
   const seen = lines.slice(first, last);
-  const monitors = useRef<BoardItem[]>([]);
-  monitors.current = seen.flatMap((line) => ("id" in line ? line : []));
-  const verdicts = monitors.current.map(({ id, verdict, since }) => `${id} ${verdict} ${since}`).join();
-  useEffect(() => {
-    // Nobody reads what flies past.
-    const soon = window.setTimeout(() => void wantHistory(monitors.current), 150);
-    const again = window.setInterval(() => document.hidden || void wantHistory(monitors.current), AGAIN_MS);
-    return () => {
-      window.clearTimeout(soon);
-      window.clearInterval(again);
-    };
-  }, [verdicts]);
-  const known = histories.value;
+  usePast(seen.flatMap((line) => ("id" in line ? line : [])));
   const pick = useCallback((id: string, range: boolean) => choose(id, lines.flatMap((line) => ("id" in line ? line.id : [])), range), [lines]);
   const slowIn = (id: string): string =>
     differences.filter(({ kind, monitors }) => kind === "slow" && monitors.some((one) => one.id === id)).flatMap(({ region }) => region ?? regions).join();
+  const columns = !hasColumns ? "minmax(200px, 3fr)" : regions.length > 0 ? `repeat(${regions.length}, minmax(${WIDTH.region}px, 1fr))` : "";
   return (
-    <div class="card matrix" role="table" aria-label="Monitors by regions" aria-rowcount={lines.length + 1}
-      style={{ "--regions": !hasColumns ? "400px" : regions.length > 0 ? `repeat(${regions.length}, minmax(96px, 1fr))` : "" }}>
+    <div ref={table} class={`card matrix ${layout}`} role="table" aria-label="Monitors by regions" aria-rowcount={lines.length + 1} style={{ "--regions": columns, "--row": `${height}px` }}>
       <div class="row top" role="row">
-        <span role="columnheader" class="name">{mayChoose && <ChooseAll lines={lines} />}Monitor</span>
-        <span role="columnheader" class="for">For</span>
+        <Column class="name" column="name" label="Monitor" sorting={sorting}>{mayChoose && <ChooseAll lines={lines} />}</Column>
+        <Column class="recent" column="state" label="Last checks" sorting={sorting} />
         {hasColumns
-          ? regions.map((region) => <span role="columnheader" class="seat" key={region}><a href={regionHref(region)}>{region}</a></span>)
-          : <span role="columnheader" class="regions"><a href={href("/compare")}>Compare {regions.length} regions</a></span>}
-        <span role="columnheader" class="day">24 h</span>
-        <span role="columnheader" class="days">90 days</span>
-        <span role="columnheader" class="uptime">Uptime</span>
-        <span role="columnheader" class="good" title="The share of checks that did not fail, in 90 days">Good checks</span>
+          ? regions.map((region) => <Column key={region} class="seat" column={`region:${region}`} label={region} sorting={sorting} />)
+          : <span role="columnheader" class="regions"><a href={href("/regions")}>Compare {regions.length} regions</a></span>}
+        {layout === "whole" && <span role="columnheader" class="day">Latency, 24 h</span>}
+        {sortsByUptime ? <Column class="past" column="uptime" label={layout === "whole" ? "Uptime, 90 days" : "Uptime"} sorting={sorting} />
+          : <span role="columnheader" class="past" title={`Filter the list to ${MOST_BY_UPTIME.toLocaleString()} monitors to sort by uptime`}>Uptime, 90 days</span>}
       </div>
       <div ref={list} role="rowgroup" style={{ height: `${lines.length * height}px` }}>
         <div style={{ transform: `translateY(${first * height}px)` }}>
           {seen.map((line, place) => ("group" in line ? (
             <GroupRow key={`group ${line.group}`} head={line} place={first + place + 2} fold={fold} />
           ) : (
-            <Row key={line.id} item={line} loaded={known.get(line.id)} place={first + place + 2} isNarrow={isNarrow} hasColumns={hasColumns} lasted={lasted(line)}
-              regions={regions} slow={slowIn(line.id)} isChosen={chosen.value.has(line.id)} pick={mayChoose ? pick : null} />
+            <Row key={line.id} item={line} loaded={histories.value.get(line.id)} checks={newestChecks.value.get(line.id)} place={first + place + 2} layout={layout} hasColumns={hasColumns}
+              lasted={lasted(line)} regions={regions} slow={slowIn(line.id)} isChosen={chosen.value.has(line.id)} pick={mayChoose ? pick : null} />
           )))}
         </div>
       </div>
@@ -81,7 +70,49 @@ export function Matrix({ lines, regions, differences, fold }: MatrixProps): JSX.
   );
 }
 
-const lasted = (item: BoardItem): string => (["up", "paused"].includes(stateOf(item)) ? "" : span(now() - Date.parse(item.since)));
+/** Loads checks and uptime of the monitors in sight. */
+function usePast(inSight: BoardItem[]): void {
+  const monitors = useRef(inSight);
+  monitors.current = inSight;
+  const states = inSight.map((item) => `${item.id} ${item.since} ${statesOf(item)}`).join();
+  useEffect(() => {
+    const load = (): void => void Promise.all([wantChecks(monitors.current), wantHistory(monitors.current)]);
+    // Nobody reads what flies past.
+    const soon = window.setTimeout(load, 150);
+    const again = window.setInterval(() => document.hidden || load(), AGAIN_MS);
+    return () => {
+      window.clearTimeout(soon);
+      window.clearInterval(again);
+    };
+  }, [states]);
+}
+
+function useWidth(): [RefObject<HTMLDivElement | null>, number] {
+  const element = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(0);
+  useLayoutEffect(() => {
+    const measure = (): void => setWidth(element.current?.clientWidth ?? 0);
+    measure();
+    window.addEventListener("resize", measure);
+    return () => window.removeEventListener("resize", measure);
+  }, []);
+  return [element, width];
+}
+
+interface ColumnProps {
+  class: string;
+  column: string;
+  label: string;
+  sorting: Sorting;
+  children?: ComponentChildren;
+}
+
+const Column = ({ class: look, column, label, sorting, children }: ColumnProps): JSX.Element => (
+  <span role="columnheader" class={look} aria-sort={sorting.column !== column ? undefined : sorting.isDescending ? "descending" : "ascending"}>
+    {children}
+    <button type="button" onClick={() => narrow({ sort: nextSorting(sorting, column) })}>{label}</button>
+  </span>
+);
 
 /** Chooses all that the filter shows, also the rows out of sight. */
 function ChooseAll({ lines }: { lines: Line[] }): JSX.Element {
@@ -89,52 +120,3 @@ function ChooseAll({ lines }: { lines: Line[] }): JSX.Element {
   const isAll = ids.length > 0 && ids.every((id) => chosen.value.has(id));
   return <input type="checkbox" aria-label="Choose all" checked={isAll} indeterminate={!isAll && chosen.value.size > 0} onChange={() => { chosen.value = new Set(isAll ? [] : ids); }} />;
 }
-
-const GroupRow = ({ head, place, fold }: { head: Head; place: number; fold: (group: string) => void }): JSX.Element => (
-  <div class="row group" role="row" aria-rowindex={place}>
-    <span role="cell" class="name">
-      <button type="button" aria-expanded={!head.isFolded} onClick={() => fold(head.group)}>{head.group || "without this label"}</button>
-      {head.counts.map(([state, count]) => <span key={state}><Glyph state={state} label /> {count.toLocaleString()}</span>)}
-    </span>
-  </div>
-);
-
-interface RowProps {
-  item: BoardItem;
-  loaded: LoadedHistory | undefined;
-  place: number;
-  isNarrow: boolean;
-  hasColumns: boolean;
-  /** It changes while `item` stays the same. */
-  lasted: string;
-  regions: string[];
-  /** The regions that are slower than usual, with commas. As text, it keeps `memo` working. */
-  slow: string;
-  isChosen: boolean;
-  pick: ((id: string, range: boolean) => void) | null;
-}
-
-const Row = memo(({ item, loaded, place, isNarrow, hasColumns, lasted, regions, slow, isChosen, pick }: RowProps): JSX.Element => {
-  const history = loaded?.history;
-  const state = stateOf(item);
-  const Regions = hasColumns ? Seats : RegionLine;
-  return (
-    <div class={`row ${state}`} role="row" aria-rowindex={place}>
-      <span role="cell" class="name">
-        {pick && <input type="checkbox" checked={isChosen} aria-label={`Choose ${item.title ?? item.name}`} onClick={(event) => pick(item.id, event.shiftKey)} />}
-        <Glyph state={state} label />
-        <a href={href(`/monitors/${item.id}`)} title={item.title ? item.name : undefined}>{item.title ?? item.name}</a>
-        {item.held_until && <small class="held" title={`Until ${full(item.held_until)}`}>silenced</small>}
-        <small class="target" title={item.target}>{item.target.replace(/^https?:\/\//, "")}</small>
-      </span>
-      <span role="cell" class="for">{lasted}</span>
-      <Regions item={item} regions={regions} slow={slow.split(",")} />
-      <span role="cell" class="day">{history && <Spark values={history.latency} />}</span>
-      <span role="cell" class="days">
-        {history && <DayStrip days={history.days} watchedSince={history.watched_since} now={now()} count={isNarrow ? 45 : 90} thin />}
-      </span>
-      <span role="cell" class="uptime">{loaded && fits(loaded.asked, item) ? percent(loaded.history.uptime["90"] as number | null) : ""}</span>
-      <span role="cell" class="good">{loaded && fits(loaded.asked, item) ? percent(loaded.history.checks?.good_share ?? null) : ""}</span>
-    </div>
-  );
-});

@@ -14,6 +14,6 @@ export function RegionLink({ incident, class: look }: { incident: Incident; clas
   const range = rangeQuery(resolved_at ? around((from + to) / 2, (to - from) * CONTEXT, now()) : "24h");
   // The id of the subject begins with that of the region, which stays after a rename.
   const [region = ""] = subject.id.split("/");
-  if (region === "all") return <a class={look} href={href(`/compare?${new URLSearchParams(range)}`)}>Compare regions</a>;
+  if (region === "all") return <a class={look} href={href(`/regions?${new URLSearchParams(range)}`)}>Compare regions</a>;
   return <a class={look} href={regionHref(region, range)}>Region {subject.name}</a>;
 }

@@ -76,7 +76,7 @@ function CheckStrip({ points }: { points: SeriesPoint[] }): JSX.Element {
     <svg class="strip" viewBox={`0 0 ${points.length || 1} ${HEIGHTS.down}`} preserveAspectRatio="none" role="img"
       aria-label={`${plural(points.length, "step")}, ${failing} with failures, ${empty} without checks`}>
       {Object.entries(HEIGHTS).map(([state, height]) => (
-        <path key={state} class={state === "unknown" ? "none" : state}
+        <path key={state} class={state}
           d={points.map((point, step) => (point.state === state ? `M${step} ${HEIGHTS.down}v${-height}h1v${height}Z` : "")).join("")} />
       ))}
     </svg>

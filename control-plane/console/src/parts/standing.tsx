@@ -4,10 +4,11 @@ import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Monitor } from "../api/types";
+import { sentence } from "../errors";
 import { worstRegions } from "../incident";
 import { href } from "../routes";
 import { standing } from "../standing";
-import { full, stamp } from "../time";
+import { duration, full, stamp } from "../time";
 import { KIND, type State } from "../words";
 import { AllowTarget } from "./allow";
 import { MonitorDifferences } from "./differences";
@@ -35,7 +36,7 @@ export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX
   const { data: checks } = useLoad("/monitors/{id}/results", { path: { id }, query: { limit: RECENT_CHECKS } }, 60);
   const until = [...Map.groupBy(checks?.items ?? [], (check) => check.region).values()].flatMap(([newest]) => newest?.certificate_expires_at ?? []).sort()[0];
   const labels = Object.entries(monitor.labels ?? {}) as [string, string][];
-  const schedule = monitor.heartbeat?.cron ? `at ${monitor.heartbeat.cron} (${monitor.heartbeat.time_zone ?? "UTC"})` : `every ${monitor.interval}`;
+  const schedule = monitor.heartbeat?.cron ? `at ${monitor.heartbeat.cron} (${monitor.heartbeat.time_zone ?? "UTC"})` : `every ${duration(monitor.interval ?? "30s")}`;
   return (
     <div class="standing">
       {!monitor.enabled ? <p>Nobody checks it while it is paused.</p>
@@ -45,7 +46,7 @@ export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX
         {monitor.title && <li><code>{monitor.name}</code></li>}
         <li><code>{KIND[monitor.kind ?? "http"] ?? monitor.kind} {monitor.target}</code></li>
         {labels.map(([name, value]) => (
-          <li key={name}><a href={href(`/?text=${encodeURIComponent(`${name}:${value}`)}`)}>{name}:{value}</a></li>
+          <li key={name}><a class="chip" href={href(`/?text=${encodeURIComponent(`${name}:${value}`)}`)}>{name}:{value}</a></li>
         ))}
         {monitor.source && <li>From the files of {monitor.source}, whose next apply undoes other changes</li>}
         {until && <li>Certificate valid until {full(until)}</li>}
@@ -59,7 +60,7 @@ function RegionStates({ id, interval }: { id: string; interval: string }): JSX.E
   const { data, isCurrent, error } = useLoad("/monitors/{id}/regions", { path: { id } }, REFRESH_SECONDS);
   return (
     <>
-      <p>{error ? `The state of the regions could not be loaded: ${error}.` : data && isCurrent ? standing(data.items, interval, now()).join(" ") : "\u00a0"}</p>
+      <p>{error ? `The state of the regions could not be loaded. ${sentence(error)}` : data && isCurrent ? standing(data.items, duration(interval), now()).join(" ") : "\u00a0"}</p>
       <MonitorDifferences id={id} />
       {data?.items.filter((item) => item.no_vote).map((item) => <p key={item.region} class="hint"><b>{item.region}</b> has no vote: {item.no_vote}</p>)}
       <AllowTarget results={data?.items ?? []} />

@@ -1,75 +1,113 @@
-// Days of uptime. A day is filled by how long it was bad: a bad minute is not a bad day.
+// Small charts of a monitor: its days, its newest checks, and its latency.
 import type { JSX } from "preact";
-import type { DayByVerdict } from "../api/types";
-import { span } from "../time";
+import type { BoardCheck, DayByVerdict } from "../api/types";
+import { full, millis, plural, span } from "../time";
+import { outcomeState } from "./glyph";
 
 const DAY_MS = 86_400_000;
+const HEIGHT = 28;
+const LOSSES = { down: "down", degraded: "degraded", unknown: "no data", maintenance: "maintenance", excluded: "excluded" } as const;
 
 interface Props {
   days: DayByVerdict[];
   watchedSince: string | null | undefined;
   now: number;
   count: number;
-  /** In a list, days that were well are a thin line. */
+  /** In a list the days touch, and only those that were not well have a title. */
   thin?: boolean;
 }
 
+const bar = (x: number, width: number, height: number): string => `M${x} ${HEIGHT}v${-height}h${width}v${height}Z`;
+
 const part = (seconds: number): number => Math.min(1, Math.log10(1 + seconds / 6) / Math.log10(1 + 86_400 / 6));
 
+/** A day is filled by how long it was bad: a bad minute is not a bad day. */
 export function DayStrip({ days, watchedSince, now, count, thin }: Props): JSX.Element {
-  const known = new Map(days.map((day) => [day.day, day]));
+  const known = new Map(days.map((day) => [Date.parse(day.day), day]));
   const first = watchedSince ? Date.parse(watchedSince) : Infinity;
   const today = Math.floor(now / DAY_MS) * DAY_MS;
   const bad = days.filter((day) => day.down > 0).length;
+  const width = thin ? 10 : 8;
+  const plain = { none: "", up: "" };
   const bars = Array.from({ length: count }, (_, place) => {
     const begin = today - (count - 1 - place) * DAY_MS;
-    const date = new Date(begin).toISOString().slice(0, 10);
-    const day = known.get(date);
+    const day = known.get(begin);
     const x = place * 10;
     const isUnwatched = begin + DAY_MS <= first;
-    if (isUnwatched && !day?.down) return <rect key={date} class="none" x={x} y="27" width="8" height="1" />;
-    const title = [
-      day?.down ? `down ${span(day.down * 1000)}` : "",
-      day?.degraded ? `degraded ${span(day.degraded * 1000)}` : "",
-      day?.unknown ? `unknown ${span(day.unknown * 1000)}` : "",
-      day?.maintenance ? `maintenance ${span(day.maintenance * 1000)}` : "",
-      day?.excluded ? `excluded ${span(day.excluded * 1000)}` : "",
-    ].filter(Boolean);
-    const down = day?.down ? Math.max(5, 28 * part(day.down)) : 0;
-    const degraded = day?.degraded ? Math.max(4, 28 * part(day.degraded)) : 0;
+    if (isUnwatched ? !day?.down : thin && !day) {
+      plain[isUnwatched ? "none" : "up"] += bar(x, width, HEIGHT);
+      return null;
+    }
+    const losses = Object.entries(LOSSES).flatMap(([key, word]) => {
+      const seconds = day?.[key as keyof typeof LOSSES];
+      return seconds ? `${word} ${span(seconds * 1000)}` : [];
+    });
+    const height = (seconds: number): number => Math.max(thin ? 12 : 5, HEIGHT * part(seconds));
     return (
-      <g key={date}>
-        <title>{`${date}: ${title.join(", ") || "up"}`}</title>
-        <rect class={isUnwatched || (day && day.up === 0 && day.unknown + (day.excluded ?? 0) > 0) ? "unknown" : "up"} x={x} y={thin ? 24 : 0} width={thin ? 10 : 8} height={thin ? 4 : 28} />
-        {degraded > 0 && <rect class="degraded" x={x} y={28 - degraded} width="4" height={degraded} />}
-        {down > 0 && <rect class="down" x={x} y={28 - down} width="8" height={down} />}
+      <g key={begin}>
+        <title>{`${new Date(begin).toISOString().slice(0, 10)}: ${losses.join(", ") || "up"}`}</title>
+        <path class={isUnwatched || (day && day.up === 0 && day.unknown + (day.excluded ?? 0) > 0) ? "unknown" : "up"} d={bar(x, width, HEIGHT)} />
+        {day && day.degraded > 0 && <path class="degraded" d={bar(x, width / 2, height(day.degraded))} />}
+        {day && day.down > 0 && <path class="down" d={bar(x, width, height(day.down))} />}
       </g>
     );
   });
   return (
-    <svg class="strip" viewBox={`0 0 ${count * 10 - 2} 28`} preserveAspectRatio="none" role="img"
+    <svg class={thin ? "strip thin" : "strip"} viewBox={`0 0 ${(count - 1) * 10 + width} ${HEIGHT}`} preserveAspectRatio="none" role="img"
       aria-label={`${count} days, ${bad === 0 ? "none with" : `${bad} with`} downtime`}>
+      <path class="none" d={plain.none} />
+      <path class="up" d={plain.up} />
       {bars}
     </svg>
   );
 }
 
-/** Latency of a day, in a line whose median is at half height. */
-export function Spark({ values }: { values: (number | null)[] }): JSX.Element {
-  const known = values.filter((value): value is number => value !== null).sort((a, b) => a - b);
-  const median = known[Math.floor(known.length / 2)] ?? 1;
-  const pieces: string[] = [];
-  let pen = "M";
-  values.forEach((value, place) => {
-    if (value === null) pen = "M";
-    else {
-      pieces.push(`${pen}${place * 2} ${(22 - Math.min(20, (value / median) * 10)).toFixed(1)}`);
-      pen = "L";
-    }
+const BARS = 30;
+/** The quickest check still has a bar that is easy to see. */
+const LEAST_BAR = 10;
+
+/** The newest check is on the right. A bar is as high as its check was slow, and a failure is higher than any success. */
+export function CheckBars({ checks }: { checks: BoardCheck[] }): JSX.Element {
+  const slowest = Math.max(0, ...checks.filter(({ outcome }) => outcome !== "fail").map(({ duration }) => duration));
+  const paths: Record<string, string> = {};
+  for (let age = 0; age < BARS; age += 1) {
+    const check = checks[age];
+    const state = check ? outcomeState(check.outcome) : "none";
+    const height = state === "down" ? HEIGHT : LEAST_BAR + (HEIGHT - LEAST_BAR - 4) * ((check?.duration ?? 0) / (slowest || 1));
+    paths[state] = (paths[state] ?? "") + bar((BARS - 1 - age) * 10, 7, Math.round(height));
+  }
+  const [oldest, failed] = [checks.at(-1), checks.filter(({ outcome }) => outcome === "fail").length];
+  const words = oldest ? `${plural(checks.length, "check")} since ${full(oldest.due_at)}: ${failed} failed${slowest > 0 ? `, the slowest other took ${millis(slowest)}` : ""}` : "No check yet";
+  return (
+    <svg class="strip bars" viewBox={`0 0 ${BARS * 10 - 3} ${HEIGHT}`} preserveAspectRatio="none" role="img">
+      <title>{words}</title>
+      {Object.entries(paths).map(([state, path]) => <path key={state} class={state} d={path} />)}
+    </svg>
+  );
+}
+
+/** A change of this many times reaches the top. A greater one makes the scale grow. */
+const TOP_CHANGE = 4;
+/** A smaller change is not named. */
+const NOTABLE_CHANGE = 2;
+
+/** The latency of a day, as a multiple of the usual one in the region where that is greatest. Gaps stay gaps. */
+export function Spark({ changes }: { changes: (number | null)[] }): JSX.Element {
+  const peak = Math.max(0, ...changes.map((change) => change ?? 0));
+  const y = (change: number): string => (HEIGHT - ((HEIGHT - 1) * change) / Math.max(peak, TOP_CHANGE)).toFixed(1);
+  let [line, area] = ["", ""];
+  changes.forEach((change, step) => {
+    if (change === null) return;
+    line += `${typeof changes[step - 1] === "number" ? "L" : "M"}${step} ${y(change)}h1`;
+    area += `M${step} ${HEIGHT}V${y(change)}h1V${HEIGHT}Z`;
   });
   return (
-    <svg class="spark" viewBox="0 0 96 24" preserveAspectRatio="none" aria-hidden="true">
-      <path d={pieces.join("")} />
-    </svg>
+    <span class="spark">
+      <svg viewBox={`0 0 ${changes.length || 1} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
+        <path class="area" d={area} />
+        <path class="edge" d={line} />
+      </svg>
+      {peak >= NOTABLE_CHANGE && <small title="The greatest slowdown of a region in 24 hours">{peak.toFixed(0)}×</small>}
+    </span>
   );
 }

@@ -143,6 +143,11 @@ fn start_page_names_slow_tls() -> Result<()> {
 }
 
 #[test]
+fn start_page_names_what_is_wrong_and_sorts() -> Result<()> {
+    crate::timeline::run_module(&["harness.fleet", "start_page"])
+}
+
+#[test]
 fn lists_name_the_trouble_and_follow_the_zoom() -> Result<()> {
     crate::timeline::run_module(&["harness.fleet", "lists"])
 }

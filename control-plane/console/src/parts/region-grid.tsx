@@ -4,12 +4,11 @@ import { useState } from "preact/hooks";
 import { titleOf } from "../api/board";
 import { now } from "../api/client";
 import type { MonitorComparison, RegionFigures } from "../api/types";
-import { MEASURES, type Measure, cellOf, changeNote, standsOut } from "../comparison";
-import { Comparison, Figure, GradeLegend } from "../parts/comparison";
-import { Differences, useDifferences } from "../parts/differences";
-import { Glyph, toState } from "../parts/glyph";
-import { Card, Page, Scrolls } from "../parts/page";
-import { useNarrow } from "../parts/rows";
+import { MEASURES, type Measure, cellOf, changeNote, presentOf, standsOut } from "../comparison";
+import { Comparison, Figure, GradeLegend } from "./comparison";
+import { Glyph } from "./glyph";
+import { Card, Scrolls } from "./page";
+import { useNarrow } from "./rows";
 import { type Range, rangeQuery } from "../range";
 import { monitorHref, regionHref } from "../routes";
 import { plural } from "../time";
@@ -26,20 +25,17 @@ interface GridProps extends View {
   monitors: MonitorComparison[];
 }
 
-export function Compare(): JSX.Element {
+export function RegionGrid(): JSX.Element {
   const Grid = useNarrow() ? Tiles : Table;
   return (
-    <Page title="Compare regions">
-      <Differences loaded={useDifferences()} />
-      <Comparison measures={MEASURES}>
-        {(monitors, measure, range) => (
-          <Card>
-            <GradeLegend measure={measure} />
-            <Grid monitors={monitors} measure={measure} range={range} />
-          </Card>
-        )}
-      </Comparison>
-    </Page>
+    <Comparison measures={MEASURES}>
+      {(monitors, measure, range) => (
+        <Card>
+          <Grid monitors={monitors} measure={measure} range={range} />
+          <GradeLegend measure={measure} />
+        </Card>
+      )}
+    </Comparison>
   );
 }
 
@@ -103,22 +99,21 @@ interface TileProps extends View {
   look: "named" | "roomy" | "dense";
 }
 
-/** Good figures must not hide that checks failed, or that the region has no data now. */
+/** The ground shows the present, and the figure the range. Good figures must not hide that checks failed. */
 function Tile({ monitor, figures, measure, range, look }: TileProps): JSX.Element {
-  const state = toState(figures.state);
+  const present = presentOf(figures);
   const cell = cellOf(figures, monitor.regions, measure);
   const quantile = measure.startsWith("p") ? measure : null;
   const failures = figures.failed > 0 && figures.failed < figures.checks && `${figures.failed.toLocaleString()} failed`;
-  const present = state !== "up" && `${state === "unknown" ? "no data" : state} now`;
   const note = [measure === "change" && changeNote(figures, now()), failures].filter(Boolean).join(", ");
-  const whole = [`${figures.region}: ${cell.text}`, note, present].filter(Boolean).join(", ");
+  const whole = [`${figures.region}: ${cell.text}`, note, present?.text.toLowerCase()].filter(Boolean).join(", ");
   const isDense = look === "dense";
   return (
-    <a class={`tile ${cell.grade}`} href={monitorHref(monitor.monitor_id, { ...rangeQuery(range), focus: figures.region, quantile })} title={whole} aria-label={isDense ? whole : undefined}>
+    <a class={`tile ${present?.state ?? cell.grade}`} href={monitorHref(monitor.monitor_id, { ...rangeQuery(range), focus: figures.region, quantile })} title={whole} aria-label={isDense ? whole : undefined}>
       {look === "named" && <small>{figures.region}</small>}
+      {present && <b><Glyph state={present.state} /> {!isDense && present.text}</b>}
       <Figure cell={isDense ? { ...cell, text: cell.grade === "none" ? "–" : cell.text.replace(" ms", "") } : cell} measure={measure} />
       {isDense ? failures && <i class="dot failure-marks" /> : note && <small>{note}</small>}
-      {present && <small><Glyph state={state} /> {!isDense && present}</small>}
     </a>
   );
 }
@@ -127,7 +122,7 @@ const DenseLegend = (): JSX.Element => (
   <p class="legend">
     <span><i class="dot failure-marks" /> some checks failed</span>
     <span><Glyph state="down" /> down now</span>
-    <span><Glyph state="degraded" /> degraded now</span>
+    <span><Glyph state="degraded" /> degraded or slow now</span>
     <span><Glyph state="unknown" /> no data now</span>
     <span>– no checks, or still learning</span>
     <span>Numbers without a unit are milliseconds.</span>

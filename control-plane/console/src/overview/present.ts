@@ -1,0 +1,33 @@
+// Loads what the start page and the page of regions say about the present.
+import { useMemo } from "preact/hooks";
+import { behindSeconds, firstPage, live, silentSince } from "../api/board";
+import { type Loaded, useLoad } from "../api/load";
+import type { PageAgent, PageRegionDifference } from "../api/types";
+import { useDifferences } from "../parts/differences";
+import { type RegionSummary, summarise } from "./regions";
+
+const REFRESH_SECONDS = 5;
+/** The most that the API lists at once. Further agents and channels show through their incidents. */
+export const LISTED = 200;
+
+export interface Present {
+  agents: Loaded<PageAgent>;
+  differences: Loaded<PageRegionDifference>;
+  regions: RegionSummary[];
+  /** Whether all of it is loaded and current. */
+  isComplete: boolean;
+}
+
+export const hasLoaded = ({ data, error }: { data: unknown; error: string }): boolean => data !== undefined && !error;
+
+export function usePresent(): Present {
+  const board = live.value ?? firstPage.value;
+  const agents = useLoad("/agents", { query: { state: "enrolled,quarantined", limit: LISTED } }, REFRESH_SECONDS);
+  const differences = useDifferences();
+  const isComplete = live.value !== null && silentSince.value === null && behindSeconds.value === null && hasLoaded(agents) && hasLoaded(differences);
+  const regions = useMemo(
+    () => summarise({ regions: board?.regions ?? [], items: board?.items.values() ?? [], agents: agents.data?.items ?? [], differences: differences.data?.items ?? [], isComplete }),
+    [board, agents.data, differences.data, isComplete],
+  );
+  return { agents, differences, regions, isComplete };
+}

@@ -1,0 +1,62 @@
+// The top of the start page: is anything wrong, where, and since when?
+import { CircleCheck, CircleDashed, OctagonX, TriangleAlert } from "lucide-preact";
+import type { JSX } from "preact";
+import { useContext } from "preact/hooks";
+import { live } from "../api/board";
+import { now } from "../api/client";
+import { OpenIncidents } from "../api/incidents";
+import { useLoad } from "../api/load";
+import type { BoardCounts } from "../api/types";
+import { sentence } from "../errors";
+import { Differences, Since } from "../parts/differences";
+import { href } from "../routes";
+import { span } from "../time";
+import { LISTED, type Present, hasLoaded } from "./present";
+import { type Trouble, calm, troubles } from "./troubles";
+
+const CHANNELS_SECONDS = 10;
+/** More would push the monitors out of sight. */
+const SHOWN = 4;
+const ICONS = { up: CircleCheck, unknown: CircleDashed, degraded: TriangleAlert };
+
+export function Situation({ counts, present }: { counts: BoardCounts | undefined; present: Present }): JSX.Element {
+  const incidents = useContext(OpenIncidents);
+  const channels = useLoad("/channels", { query: { limit: LISTED } }, CHANNELS_SECONDS);
+  const { agents, differences, regions } = present;
+  const loads = [incidents, channels, agents, differences];
+  const all = counts ? troubles({ counts, incidents: incidents.data?.items ?? [], agents: agents.data?.items ?? [], channels: channels.data?.items ?? [] }) : [];
+  const error = [incidents, channels, agents].find((load) => load.error)?.error;
+  const isWaiting = !live.value || loads.some((load) => !load.data && !load.error);
+  const isCalm = all.length === 0 && !differences.data?.items.length;
+  return (
+    <section class="situation" aria-label="Present state">
+      {all.length > 0 && (
+        <ul class="open-incidents" aria-label="What is wrong">
+          {all.slice(0, SHOWN).map((trouble) => <TroubleLine key={trouble.to} {...trouble} />)}
+          {(all.length > SHOWN || incidents.data?.next_cursor) && <li class="further"><a href={href("/incidents")}>More is wrong. Show all incidents</a></li>}
+        </ul>
+      )}
+      <Differences loaded={differences} most={SHOWN} />
+      {isCalm && (counts && !isWaiting ? <Calm {...calm(counts, regions, present.isComplete && loads.every(hasLoaded))} /> : <p class="banner waits" />)}
+      {error && <p class="nothing refused" role="alert">More may be wrong, because a part of this page could not be loaded. {sentence(error)}</p>}
+    </section>
+  );
+}
+
+function Calm({ state, text }: ReturnType<typeof calm>): JSX.Element {
+  const Icon = ICONS[state];
+  return <p class={`banner ${state}`}><Icon aria-hidden="true" /> <b>{text}</b></p>;
+}
+
+function TroubleLine({ isOutage, what, notes, since, to }: Trouble): JSX.Element {
+  const Icon = isOutage ? OctagonX : TriangleAlert;
+  return (
+    <li>
+      <a class={`banner ${isOutage ? "down" : "degraded"}`} href={href(to)}>
+        <Icon role="img" aria-label={isOutage ? "Outage" : "Warning"} />
+        <span class="grow"><b>{what}</b> <span>{notes.join(" · ")}</span></span>
+        {since && <span class="lasts"><b>{span(now() - Date.parse(since))}</b> <span><Since at={since} /></span></span>}
+      </a>
+    </li>
+  );
+}

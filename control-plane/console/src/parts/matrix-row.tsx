@@ -1,0 +1,84 @@
+// The rows of the list of monitors.
+// biome-ignore-all lint/a11y/useSemanticElements: the rows of the list are a CSS grid, and not a table.
+// biome-ignore-all lint/a11y/useFocusableInteractive: the links and buttons in a row take the focus.
+import type { JSX } from "preact";
+import { memo } from "preact/compat";
+import { now } from "../api/client";
+import type { LoadedHistory } from "../api/history";
+import type { BoardCheck, BoardItem, MonitorHistory } from "../api/types";
+import { href } from "../routes";
+import { full, percent, span } from "../time";
+import { fits } from "../uptime";
+import { STATE } from "../words";
+import { type Head, stateOf } from "./arrange";
+import { Glyph } from "./glyph";
+import { RegionLine, Seats } from "./seats";
+import { CheckBars, DayStrip, Spark } from "./strip";
+
+/** `brief` has no room for the charts of the past. */
+export type Layout = "phone" | "brief" | "whole";
+
+/** `Down for 3 min`. Empty for a monitor that is up. */
+export function lasted(item: BoardItem): string {
+  const state = stateOf(item);
+  return state === "up" ? "" : state === "paused" ? STATE.paused : `${STATE[state]} for ${span(now() - Date.parse(item.since))}`;
+}
+
+export const GroupRow = ({ head, place, fold }: { head: Head; place: number; fold: (group: string) => void }): JSX.Element => (
+  <div class="row group" role="row" aria-rowindex={place}>
+    <span role="cell" class="name">
+      <button type="button" aria-expanded={!head.isFolded} onClick={() => fold(head.group)}>{head.group || "without this label"}</button>
+      {head.counts.map(([state, count]) => <span key={state}><Glyph state={state} label /> {count.toLocaleString()}</span>)}
+    </span>
+  </div>
+);
+
+interface RowProps {
+  item: BoardItem;
+  loaded: LoadedHistory | undefined;
+  checks: BoardCheck[] | undefined;
+  place: number;
+  layout: Layout;
+  hasColumns: boolean;
+  /** It changes while `item` stays the same. */
+  lasted: string;
+  regions: string[];
+  /** The regions that are slower than usual, with commas. As text, it keeps `memo` working. */
+  slow: string;
+  isChosen: boolean;
+  pick: ((id: string, range: boolean) => void) | null;
+}
+
+export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, lasted, regions, slow, isChosen, pick }: RowProps): JSX.Element => {
+  const history = loaded?.history;
+  const state = stateOf(item);
+  const Regions = hasColumns ? Seats : RegionLine;
+  return (
+    <div class={`row ${state}`} role="row" aria-rowindex={place}>
+      <span role="cell" class="name">
+        {pick && <input type="checkbox" checked={isChosen} aria-label={`Choose ${item.title ?? item.name}`} onClick={(event) => pick(item.id, event.shiftKey)} />}
+        <Glyph state={state} label />
+        <a href={href(`/monitors/${item.id}`)} title={item.title ? item.name : undefined}>{item.title ?? item.name}</a>
+        <small>
+          {lasted && <b>{lasted}</b>}
+          {item.held_until && <i title={`Until ${full(item.held_until)}`}>silenced</i>}
+          <span title={item.target}>{item.target.replace(/^https?:\/\//, "")}</span>
+        </small>
+      </span>
+      <span role="cell" class="recent">{item.kind === "heartbeat" ? <small>Reports by itself</small> : checks && <CheckBars checks={checks} />}</span>
+      <Regions item={item} regions={regions} slow={slow.split(",")} />
+      {layout === "whole" && <span role="cell" class="day">{history && <Spark changes={history.latency_change} />}</span>}
+      <span role="cell" class="past">
+        {loaded && fits(loaded.asked, item) && <Uptime history={loaded.history} />}
+        {history && layout === "whole" && <DayStrip days={history.days} watchedSince={history.watched_since} now={now()} count={90} thin />}
+      </span>
+    </div>
+  );
+});
+
+/** Checks that fail below the quorum cost no uptime, so their share is shown if it is lower. */
+function Uptime({ history: { uptime, checks } }: { history: MonitorHistory }): JSX.Element {
+  const [time, good] = [uptime["90"], checks?.good_share];
+  const isLower = typeof good === "number" && good < (time ?? 1) && percent(good) !== percent(time);
+  return <><b class="uptime">{percent(time)}</b>{isLower && <small class="good" title="The share of checks that did not fail, in 90 days">{percent(good)} of checks</small>}</>;
+}

@@ -1,0 +1,53 @@
+// What the start page says about the present, and the order of its list.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runnerImport } from "vite";
+
+globalThis.localStorage = { getItem: () => null };
+const { summarise } = (await runnerImport("./src/overview/regions.ts")).module;
+const { sorted, sortingOf } = (await runnerImport("./src/overview/sorting.ts")).module;
+const { calm, troubles } = (await runnerImport("./src/overview/troubles.ts")).module;
+
+const COUNTS = { down: 0, degraded: 0, unknown: 0, up: 1, disabled: 0 };
+const item = (name, ...seats) => ({ id: name, name, enabled: true, seats: seats.map((seat) => (typeof seat === "number" ? { state: "up", duration: seat } : seat && { state: seat })) });
+const regions = (more) => summarise({ regions: ["eu", "us"], items: [item("a", 10, 20)], agents: [], differences: [], isComplete: true, ...more });
+const incident = (id, verdict, kind = "monitor") => ({ id, verdict, summary: id, regions: [], subject: { kind, id, name: id } });
+const listed = (more) => troubles({ counts: COUNTS, incidents: [], agents: [], channels: [], ...more }).map(({ what }) => what);
+
+test("only complete evidence is green", () => {
+  assert.equal(calm(COUNTS, regions(), true).state, "up");
+  const doubts = [
+    calm(COUNTS, regions(), false),
+    calm({ ...COUNTS, unknown: 1 }, regions(), true),
+    calm({ ...COUNTS, up: 0, disabled: 1 }, [], true),
+    calm(COUNTS, regions({ items: [item("a", 10, "unknown")] }), true),
+    calm(COUNTS, regions({ items: [item("a", 10, "down")] }), true),
+  ];
+  assert.deepEqual(doubts.map(({ state }) => state), ["unknown", "unknown", "unknown", "unknown", "degraded"]);
+});
+
+test("a region is not up without checks or without complete data, and an idle one spoils nothing", () => {
+  const idle = regions({ items: [item("a", 10, null)] });
+  assert.deepEqual([idle, regions({ isComplete: false })].map((all) => all.map(({ state }) => state)), [["up", "unknown"], ["unknown", "unknown"]]);
+  assert.equal(calm(COUNTS, idle, true).state, "up");
+});
+
+test("an outage comes before newer warnings, also if its incident is not loaded", () => {
+  const warning = incident("warning", "degraded", "secret");
+  assert.deepEqual(listed({ counts: { ...COUNTS, down: 1 }, incidents: [warning, incident("outage", "down")] }), ["outage", "warning"]);
+  assert.deepEqual(listed({ counts: { ...COUNTS, down: 2 }, incidents: [warning] }), ["2 monitors are down", "warning"]);
+});
+
+test("an agent or a channel is listed once, and not if it was meant to stop", () => {
+  const [agent, channel] = [{ id: "x", region: "eu", lost_at: "t", monitors: 1 }, { id: "c", name: "chat", enabled: true, failing_since: "t" }];
+  const both = { agents: [agent], channels: [channel] };
+  assert.deepEqual(listed(both), ["Notifications to the channel chat fail", "An agent in eu is offline"]);
+  assert.deepEqual(listed({ ...both, incidents: [incident("eu", "degraded", "region"), incident("c", "degraded", "channel")] }), ["eu", "c"]);
+  assert.deepEqual(listed({ agents: [{ ...agent, draining: true }, { ...agent, ephemeral: true, monitors: 0 }], channels: [{ ...channel, enabled: false }] }), []);
+});
+
+test("monitors without a value come last in both directions", () => {
+  const items = [item("none", null), item("down", "down"), item("slow", 900), item("quick", 5)];
+  const order = (text) => sorted(items, sortingOf(text), ["eu"]).map(({ name }) => name).join();
+  assert.deepEqual(["region:eu", "-region:eu", "region:gone"].map(order), ["quick,slow,down,none", "down,slow,quick,none", "none,down,slow,quick"]);
+});
