@@ -32,6 +32,14 @@ test("ten thousand monitors hide neither a channel nor the manual, and the rest 
   assert.equal(shown.length + more, 10_002);
 });
 
+test("the manual lists titles, then headings, then pages by how often they use the word", () => {
+  const entries = [
+    entry("Manual", "Install", { topics: "package agent" }), entry("Manual", "Regions", { topics: "agent package" }), entry("Manual", "Agent", { isSection: true, note: "Metrics" }),
+    entry("Manual", "Run agents"), entry("Manual", "Drain", { isSection: true, note: "Run agents" }),
+  ];
+  assert.deepEqual(find(entries, "agent"), ["Manual Run agents", "Manual Agent", "Manual Regions", "Manual Install"]);
+});
+
 test("the words that people type lead to their pages", () => {
   const pages = { alert: "/notifications", Slack: "/notifications", invite: "/settings?part=people", agent: "/regions?view=agents", token: "/settings?part=tokens", SLO: "/objectives", mute: "/maintenance" };
   for (const [word, to] of Object.entries(pages)) assert.equal(find(pageEntries(() => true), word)[0], to, word);

@@ -64,7 +64,7 @@ function useList(name: string, key: string | null, read: () => Promise<Entry[]>)
 
 /** The lists that the person's role may read. Nothing loads until `isWanted`. */
 export const useLists = (isWanted: boolean): List[] =>
-  // biome-ignore lint/correctness/useHookAtTopLevel: the table is constant, so the hooks keep their order
+  // The table is constant, so the hooks keep their order
   LISTS.map(([name, role, read]) => useList(name, isWanted && may(role) ? name : null, read));
 
 export const useIncidentsOf = (monitor: string | undefined): List => useList("older incidents", monitor ?? null, () => incidents({ monitor }));

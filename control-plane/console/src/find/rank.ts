@@ -18,6 +18,10 @@ export interface Entry {
   /** Words that people type for it. */
   keywords?: readonly string[];
   state?: State;
+  /** Words of a page of the manual, most frequent first. */
+  topics?: string;
+  /** A heading of the manual. Its note is the title of its page. */
+  isSection?: boolean;
 }
 
 /** An entry with its texts in the form in which they are compared. */
@@ -46,28 +50,35 @@ const plain = (text: string): string => text.toLowerCase().replace(/[\s._/:,()-]
 export function index(entry: Entry): Indexed {
   const names = [entry.name, ...(entry.aliases ?? [])].map(plain);
   const keywords = (entry.keywords ?? []).map(plain);
-  return { entry, names, keywords, all: ` ${[...names, ...keywords, plain(entry.note ?? "")].join(" ")}` };
+  return { entry, names, keywords, all: ` ${[...names, ...keywords, plain(entry.note ?? entry.topics ?? "")].join(" ")}` };
 }
 
 const EXACT = 0;
-/** The manual explains things, so it comes after the things themselves. */
-const MANUAL_AFTER = 10;
+/** Up to here, the name or a keyword matches. */
+const BY_NAME = 3;
+/** The manual explains things, so it follows them: its titles, then its headings, then its text. */
+const MANUAL = { title: 10, heading: 20, text: 30 };
 
 /** The lower, the better. Undefined if a word of `text` is missing. */
 function distance({ entry, names, keywords, all }: Indexed, text: string, words: string[]): number | undefined {
   const isInText = words.every((word) => all.includes(word));
   // "channel ops" finds the channel, but "channel" alone does not list them all.
-  const isWithKind = (): boolean => words.some((word) => all.includes(word)) && words.every((word) => all.includes(word) || plain(entry.kind).includes(word));
+  const isWithKind = (): boolean => words.some((word) => all.includes(word)) && words.every((word) => all.includes(word) || entry.kind.toLowerCase().includes(word));
   if (!isInText && !(words.length > 1 && isWithKind())) return undefined;
-  const rules = [
+  const far = [
     names.includes(text),
     keywords.includes(text),
     names.some((name) => name.startsWith(text)),
     names.some((name) => words.every((word) => ` ${name}`.includes(` ${word}`))),
     words.every((word) => all.includes(` ${word}`)),
     true,
-  ];
-  return rules.indexOf(true) + (entry.kind === "Manual" ? MANUAL_AFTER : 0);
+  ].indexOf(true);
+  if (entry.kind !== "Manual") return far;
+  const named = words.filter((word) => names.some((name) => name.includes(word)));
+  if (entry.isSection) return named.length > 0 ? MANUAL.heading + far : undefined;
+  if (far <= BY_NAME) return MANUAL.title + far;
+  const places = words.map((word) => all.indexOf(` ${word}`));
+  return places.includes(-1) && named.length === 0 ? undefined : MANUAL.text + Math.max(...places);
 }
 
 const urgency = ({ state }: Entry): number => ORDER.indexOf(state ?? "up");

@@ -4,11 +4,11 @@ import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { live } from "../api/board";
 import { may } from "../api/me";
 import { sentence } from "../errors";
-import { MANUAL } from "../manual/pages";
 import { Glyph } from "../parts/glyph";
 import { href } from "../routes";
 import { ORDER } from "../words";
 import { type List, monitorEntry, useIncidentsOf, useLists } from "./lists";
+import { MANUAL_ENTRIES } from "./manual";
 import { MAIN_PAGES, pageEntries } from "./pages";
 import { type Entry, type Indexed, type Matches, index, rank } from "./rank";
 
@@ -22,11 +22,6 @@ export interface ResultsProps {
 
 const MAX_UNWELL = 6;
 const LIST = "find-results";
-
-const MANUAL_ENTRIES = [...MANUAL].filter(([, page]) => !page.isSignpost).flatMap(([address, { title, headings }]): Entry[] => [
-  { kind: "Manual", name: title, aliases: [address.slice(address.lastIndexOf("/") + 1)], to: address },
-  ...headings.map(({ text, anchor }): Entry => ({ kind: "Manual", name: text, note: title, to: `${address}#${anchor}` })),
-]).map(index);
 
 function overview(monitors: Indexed[]): Matches {
   const unwell = ORDER.filter((state) => state !== "up" && state !== "paused").flatMap((state) => monitors.filter(({ entry }) => entry.state === state));

@@ -12,6 +12,8 @@ export interface Heading {
 export interface Outline {
   title: string;
   headings: Heading[];
+  /** The words that the page repeats, most frequent first. */
+  topics: string;
   /** The page only says where its text has moved. */
   isSignpost: boolean;
 }
@@ -26,6 +28,11 @@ const DOCS = "/docs/";
 /** Files of docs/ that the control plane serves already. */
 const SERVED: Record<string, string> = { "/docs/openapi.json": "/api/v1/openapi.json" };
 const SCROLLS = 'tabindex="0"';
+
+const TOPIC = /[a-z][a-z0-9_]{3,}/g;
+/** A word is a topic when it occurs this often. */
+const TOPIC_FROM = 2;
+const MAX_TOPICS = 80;
 
 const markdown = new MarkdownIt({ html: true });
 const { escapeHtml } = markdown.utils;
@@ -42,6 +49,12 @@ rules.source_close = (tokens, at) => ` (in the source: <code>${escapeHtml(tokens
 
 const plainText = (inline: Token | undefined): string =>
   (inline?.children ?? []).filter(({ type }) => type === "text" || type === "code_inline").map(({ content }) => content).join("");
+
+function topicsOf(tokens: Token[]): string {
+  const counts = new Map<string, number>();
+  for (const word of tokens.map(plainText).join(" ").toLowerCase().match(TOPIC) ?? []) counts.set(word, (counts.get(word) ?? 0) + 1);
+  return [...counts].filter(([, count]) => count >= TOPIC_FROM).sort((a, b) => b[1] - a[1]).slice(0, MAX_TOPICS).map(([word]) => word).join(" ");
+}
 
 /** Points a link to the console. A file that the program does not contain is named instead. */
 function relink(open: Token, close: Token, file: string): void {
@@ -86,5 +99,6 @@ export function render(file: string, text: string): Rendered {
   if (titleAt >= 0) tokens.splice(titleAt, 3);
   const title = headings.find(({ level }) => level === 1)?.text ?? file;
   const isSignpost = tokens.filter(({ level, nesting }) => level === 0 && nesting >= 0).length <= 1;
-  return { outline: { title, headings: headings.filter(({ level }) => level > 1), isSignpost }, html: markdown.renderer.render(tokens, markdown.options, {}) };
+  const outline = { title, headings: headings.filter(({ level }) => level > 1), topics: topicsOf(tokens), isSignpost };
+  return { outline, html: markdown.renderer.render(tokens, markdown.options, {}) };
 }

@@ -23,7 +23,6 @@ export function Manual(): JSX.Element {
       {error && <NotLoaded />}
       {page && data !== undefined && (
         <div key={address} class="manual">
-          {/* biome-ignore lint/security/noDangerouslySetInnerHtml: the build renders it from docs/, and escapes the HTML in there */}
           <article class="card" dangerouslySetInnerHTML={{ __html: data }} />
           <Contents address={address} headings={page.headings.filter(({ level }) => level === 2)} />
         </div>

@@ -136,6 +136,21 @@ async fn form_takes_curl_oauth_and_measurements() -> Result<()> {
     bed.finish().await
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn find_leads_to_each_resource_and_the_manual_opens_below_a_base_path() -> Result<()> {
+    let mut bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
+    let base = format!("{}/monitoring", bed.control_plane.url());
+    bed.control_plane.terminate().await?;
+    bed.control_plane.set_variable("HYPERVERGE_SERVER__PUBLIC_URL", &base);
+    bed.control_plane.start().await?;
+    for name in ["find.mjs", "manual.mjs"] {
+        let mut walk = script(name, &bed);
+        walk.env("BASE", &base);
+        succeed(walk).await?;
+    }
+    bed.finish().await
+}
+
 /// `make campaign NAME=region-faults` runs all six faults.
 #[test]
 fn start_page_names_slow_tls() -> Result<()> {
