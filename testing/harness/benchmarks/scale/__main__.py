@@ -5,11 +5,12 @@ import os
 import sys
 from pathlib import Path
 
-from . import api_load, bulk, failover, migration, returning, storm
+from . import api_load, beside_prometheus, bulk, failover, migration, returning, storm
 
 # The sizes that each part takes, with their defaults.
 SIZES = {
     "storm": {"monitors": 10_000, "interval": 30, "replicas": 1},
+    "prometheus": {"monitors": 3_000, "interval": 30},
     "bulk": {"monitors": 10_000},
     "api": {"monitors": 10_000, "interval": 30},
     "return": {"agents": 1_000, "interval": 20},
@@ -46,6 +47,8 @@ def run(options: argparse.Namespace, database: str) -> list[str]:
     match options.part:
         case "storm":
             return storm.run(programs, postgres, monitors, interval, options.replicas, options.profile)
+        case "prometheus":
+            return beside_prometheus.run(programs, postgres, monitors, interval)
         case "bulk":
             return bulk.run(programs, postgres, monitors)
         case "api":
