@@ -108,8 +108,7 @@ async function publish(page) {
   await page.getByRole("button", { name: "New page" }).click();
   await page.getByLabel("Title", { exact: true }).fill("Acme");
   await page.getByLabel("Address").fill("acme");
-  await page.getByLabel("Group", { exact: true }).fill("Store");
-  await page.getByLabel("Part", { exact: true }).fill("Checkout");
+  await page.getByLabel("Component", { exact: true }).fill("Checkout");
   await page.getByRole("combobox", { name: "Monitors" }).fill("shop,");
   await page.frameLocator("iframe").getByText("Checkout").first().waitFor(WITHIN);
   await page.getByRole("button", { name: "Save" }).click();
