@@ -6,7 +6,7 @@ export type State = "up" | "degraded" | "down" | "unknown" | "paused";
 export const STATE: Record<State, string> = {
   down: "Down",
   degraded: "Degraded",
-  unknown: "Unknown",
+  unknown: "No data",
   up: "Up",
   paused: "Paused",
 };
