@@ -48,7 +48,7 @@ document.addEventListener("keydown", (event) => {
     finding.value = true;
     return;
   }
-  const isTyping = (event.target as Element).matches("input:not([type=checkbox]), textarea, select");
+  const isTyping = (event.target as Element).matches("input:not([type=checkbox]), textarea, select, option");
   if (!letters.value && event.key.length === 1) return;
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey || finding.value || helping.value) return;
   const place = awaitsPlace && PLACES.find(([key]) => key === event.key);

@@ -125,7 +125,7 @@ async function changeRoute(page) {
 }
 
 async function addAndRetireRegion(page) {
-  await page.goto(`${BASE}/ui/regions`);
+  await page.goto(`${BASE}/ui/regions?view=agents`);
   await page.getByPlaceholder("eu-west").pressSequentially("office");
   await press(page, "Only add the region");
   await page.getByText("Change office").click();
@@ -162,7 +162,7 @@ async function viewerSeesNoChange(owner) {
   const page = await openAs(owner, "viewer");
   const changes = /^(Add|New|Edit|Change|Delete|Import|Clone|Pause|Resume|Silence|Send|Disable|Drain|Revoke|Check from|Trace|Show the commands|Write|Plan)\b/;
   const { id } = await call("GET", "/monitors/shop");
-  for (const path of ["/notifications", "/", `/monitors/${id}`, "/regions", "/maintenance", "/status-pages"]) {
+  for (const path of ["/notifications", "/", `/monitors/${id}`, "/regions?view=agents", "/maintenance", "/status-pages"]) {
     await page.goto(`${BASE}/ui${path}`, { waitUntil: "networkidle" });
     await page.getByRole("heading", { level: 1 }).waitFor();
     const controls = await page.locator("main :is(button, a.button, summary)").allInnerTexts();

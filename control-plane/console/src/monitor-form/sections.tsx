@@ -65,7 +65,7 @@ function Part({ section, kind, scope, problems, change }: ScopeProps & { section
 
 function Control({ kind, ...props }: ControlProps & { kind: Kind }): JSX.Element {
   const { option, scope, value, problems, change } = props;
-  const picker = { label: option.label, name: option.at, hint: option.hint, problems, change };
+  const picker = { label: option.label, name: option.at, hint: option.hint, empty: option.empty, problems, change };
   switch (option.as) {
     case "yes": return <Switch {...props} />;
     case "choice": return <Select {...props} />;

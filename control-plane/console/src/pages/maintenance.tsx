@@ -11,6 +11,7 @@ import { Card, Nothing, Page } from "../parts/page";
 import { Matches } from "../parts/pickers";
 import { inWords } from "../parts/repeats";
 import { type Suppression, SuppressionForm, isWindow, textOf } from "../parts/suppression-form";
+import { href } from "../routes";
 import { duration, full, span } from "../time";
 import "./maintenance.css";
 
@@ -68,6 +69,8 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
   const names = monitors.includes("*") ? [] : monitors;
   const wanted = labelTexts(labels).join(", ");
   const isOpen = one.state !== "expired";
+  const incident = isWindow(one) ? undefined : one.incident_id;
+  const hasMatchers = monitors.length > 0 || wanted !== "";
   const end = async (): Promise<void> => {
     await (isWindow(one) ? api.DELETE("/maintenance-windows/{id}", byId(one.id)) : api.DELETE("/silences/{id}", byId(one.id)));
     reload();
@@ -78,9 +81,12 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
       <div class="grow">
         <b>{textOf(one)}</b>
         <span class="message when">{times(one)}</span>
-        <small class="message">{isWindow(one) ? "Maintenance" : "Silence"} of {names.join(", ") || "every monitor"}{wanted && ` with ${wanted}`}</small>
+        <small class="message">{isWindow(one) ? "Maintenance" : "Silence"} of{" "}
+          {hasMatchers && (names.join(", ") || "every monitor")}{wanted && ` with ${wanted}`}
+          {incident && <>{hasMatchers && " and "}<a class="link" href={href(`/incidents/${incident}`)}>one incident</a></>}
+        </small>
         {isOpen && one.unknown_monitors.length > 0 && <p class="hint caution">No monitor is called {one.unknown_monitors.join(" or ")}.</p>}
-        {isOpen && !edited && <Matches monitors={names} labels={labels} onlyWarns={!wanted} />}
+        {isOpen && !edited && hasMatchers && <Matches monitors={names} labels={labels} onlyWarns={!wanted} />}
       </div>
       {isOpen && !edited && may("editor") && (
         <span class="inline">

@@ -10,7 +10,7 @@ interface Choice {
 
 /** Whether the person agrees. The text up to the question mark is the title, and the rest says what follows. */
 export function ask(question: string, { confirm, danger }: Choice): Promise<boolean> {
-  const [, title = question, consequence = ""] = /^(.*?\?)\s+(.*)$/s.exec(question) ?? [];
+  const [, title = question, consequence = ""] = /^((?:[^"?]|"[^"]*")*\?)\s+(.*)$/s.exec(question) ?? [];
   const host = document.body.appendChild(document.createElement("div"));
   return new Promise((resolve) => {
     const answer = (agrees: boolean) => (): void => {

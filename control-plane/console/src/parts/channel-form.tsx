@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
 import { type Channel, type ChannelKind, type CreatedChannel, channelKindValues } from "../api/types";
 import { KindChoice } from "./channel-icon";
-import { ENTRIES, type Entry, configOf, textsOf } from "./channel-kinds";
+import { ENTRIES, type Entry, byField, configOf, textsOf } from "./channel-kinds";
 import { Field, Form } from "./form";
 import { CheckField, TextField, ZoneField } from "./inputs";
 import { SecretHint, SecretInput } from "./secret-hint";
@@ -48,7 +48,7 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
   const entries = ENTRIES[kind];
   return (
     <Form send={send} submit={channel ? "Save" : isFirst ? "Add and send a test" : "Add"} cancel={isFirst && !channel ? undefined : () => close()}
-      shown={["name", "remind_every", "time_zone", ...entries.map((entry) => `config.${entry.name}`)]}>
+      explain={(problems) => byField(problems, kind, typed)} shown={["name", "remind_every", "time_zone", ...entries.map((entry) => `config.${entry.name}`)]}>
       {(problems) => (
         <>
           <SourceNote source={channel?.source} />

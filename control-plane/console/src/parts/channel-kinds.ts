@@ -1,5 +1,6 @@
 // Kinds of channels, and what each must know.
 import type { ChannelConfig, ChannelKind } from "../api/types";
+import type { Problems } from "./form";
 
 export const NAMES: Record<string, string> = {
   email: "E-mail",
@@ -25,7 +26,7 @@ export interface Entry {
   name: string;
   label: string;
   example?: string;
-  /** What applies if it stays empty. */
+  /** What applies if it stays empty. A text without this is required. */
   empty?: string;
   hint?: string;
   /** It has lines. */
@@ -56,12 +57,12 @@ export const ENTRIES: Record<ChannelKind, Entry[]> = {
   telegram: [
     { name: "token", label: "Token of the bot", example: "123:abc", hint: "@BotFather makes one.", isSecret: true },
     { name: "chat_id", label: "Chat", example: "-1001234", hint: "Its number, or the @name of a public channel." },
-    { name: "topic_id", label: "Topic", example: "42", hint: "Only if the group has topics." },
+    { name: "topic_id", label: "Topic", empty: "None", example: "42", hint: "Only if the group has topics." },
     server("https://api.telegram.org"),
   ],
   ntfy: [
     { name: "url", label: "Topic", example: "https://ntfy.sh/my-topic" },
-    { name: "token", label: "Access token", example: "tk_abc123", hint: "Only if the topic is protected.", isSecret: true },
+    { name: "token", label: "Access token", empty: "None", example: "tk_abc123", hint: "Only if the topic is protected.", isSecret: true },
   ],
   pushover: [
     { name: "token", label: "API token", example: "a1b2c3", hint: "Of an application that you register at Pushover.", isSecret: true },
@@ -74,7 +75,7 @@ export const ENTRIES: Record<ChannelKind, Entry[]> = {
     { name: "from", label: "From", example: "+15550100000", hint: "A number of your account." },
     { name: "to", label: "Numbers", example: "+4915112345678", hint: "With their country, separated by commas." },
     { name: "call", label: "Call instead of writing", isFlag: true },
-    { name: "api_key", label: "API key SID", example: "SK0123", hint: "Only if the token is the secret of an API key." },
+    { name: "api_key", label: "API key SID", empty: "None", example: "SK0123", hint: "Only if the token is the secret of an API key." },
     server("https://api.twilio.com"),
   ],
   pagerduty: [
@@ -87,19 +88,26 @@ export const ENTRIES: Record<ChannelKind, Entry[]> = {
   ],
   alertmanager: [
     { name: "url", label: "Server", example: "https://alertmanager.example.com" },
-    { name: "token", label: "Token", hint: "Only if it requires one.", isSecret: true },
-    { name: "username", label: "User", hint: "For basic authentication, instead of a token." },
-    { name: "password", label: "Password", isSecret: true },
+    { name: "token", label: "Token", empty: "None", hint: "Only if it requires one.", isSecret: true },
+    { name: "username", label: "User", empty: "None", hint: "For basic authentication, instead of a token." },
+    { name: "password", label: "Password", empty: "None", isSecret: true },
   ],
   webhook: [{ ...ADDRESS, hint: "It gets signed JSON." }],
   custom: [
     ADDRESS,
     { name: "method", label: "Method", empty: "POST" },
-    { name: "headers", label: "Headers", example: "X-Api-Key: abc123", hint: "One a line. Their values are encrypted.", isLong: true, isSecret: true },
+    { name: "headers", label: "Headers", empty: "None", example: "X-Api-Key: abc123", hint: "One a line. Their values are encrypted.", isLong: true, isSecret: true },
     { name: "body", label: "JSON", example: '{"text": "{{headline}}"}', hint: "With placeholders, which the manual lists.", isLong: true },
     { name: "resolved_body", label: "JSON when it is resolved", empty: "The same JSON", isLong: true },
   ],
 };
+
+/** The API refuses an incomplete `config` as a whole, in terms of JSON. This names the fields that are missing. */
+export function byField(problems: Problems, kind: ChannelKind, typed: Record<string, string>): Problems {
+  const { config, ...others } = problems;
+  const missing = ENTRIES[kind].filter(({ name, empty, isFlag }) => !empty && !isFlag && !typed[name]?.trim());
+  return config && missing.length > 0 ? { ...others, ...Object.fromEntries(missing.map(({ name }) => [`config.${name}`, "is required"])) } : problems;
+}
 
 /** The `config` that somebody typed. */
 export function configOf(kind: ChannelKind, typed: Record<string, string>): ChannelConfig {

@@ -69,18 +69,20 @@ interface FormProps {
   cancel?: () => void;
   /** The fields that show their own errors. */
   shown: string[];
+  /** Moves the API's errors to the fields of this form. */
+  explain?: (problems: Problems) => Problems;
   children: (problems: Problems) => ComponentChildren;
 }
 
 /** Sends on Enter, and keeps what was typed when the API refuses it. */
-export function Form({ send, submit, cancel, shown, children }: FormProps): JSX.Element {
+export function Form({ send, submit, cancel, shown, explain = (problems) => problems, children }: FormProps): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
   const attempt = async (): Promise<void> => {
     try {
       await send();
       setProblems({});
     } catch (refused) {
-      setProblems(refused instanceof Refused && refused.status === 412 ? { "": CHANGED_MEANWHILE } : problemsOf(refused));
+      setProblems(refused instanceof Refused && refused.status === 412 ? { "": CHANGED_MEANWHILE } : explain(problemsOf(refused)));
     }
   };
   return (

@@ -1,14 +1,17 @@
 // Who belongs to the organisation, and what they may do.
+import { MailPlus, UserRound } from "lucide-preact";
 import { Fragment, type JSX } from "preact";
 import { useState } from "preact/hooks";
 import { mayChange } from "../access";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Invitation, Me, Role } from "../api/types";
+import { sentence } from "../errors";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { PersonDetails, Standing } from "./person";
 import { Time } from "./time";
+import { did } from "./undo";
 
 /** In rising order; each may do all that the ones before it may. */
 export const ROLES = [["viewer", "sees everything"], ["editor", "changes monitors and channels"], ["admin", "also regions, agents, people"], ["owner", "also owners"]] as const;
@@ -36,12 +39,13 @@ export function People({ me }: { me: Me }): JSX.Element {
         <ul class="lines">
           {data.items.map((person) => (
             <Fragment key={person.id}>
-              <li id={person.id} class="channel">
+              <li id={person.id} class="channel resource">
+                <span class="emblem"><UserRound aria-hidden="true" /></span>
                 <span class="grow"><b>{person.email}</b> {person.second_factor && <small>with a second factor</small>} <Standing person={person} /></span>
-                <small>{person.seen_at ? <>here <Time at={person.seen_at} now={now()} /></> : "never signed in"}</small>
+                <small>{person.seen_at ? <>last seen <Time at={person.seen_at} now={now()} /></> : "never signed in"}</small>
                 {!mayChange(me, person) ? <span>{person.role}{person.id === me.id && ", you"}</span> : (
                   <>
-                    <RoleChoice label={`Role of ${person.email}`} value={person.role} most={me.role} choose={(role) => void change(person.id, role).catch(reload)} />
+                    <RoleChoice label={`Role of ${person.email}`} value={person.role} most={me.role} choose={(role) => void change(person.id, role).catch((refused) => { did(sentence(refused)); reload(); })} />
                     <button type="button" class="button small" aria-expanded={open === person.id} onClick={() => setOpen(open === person.id ? "" : person.id)}>Access and removal</button>
                   </>
                 )}
@@ -50,7 +54,8 @@ export function People({ me }: { me: Me }): JSX.Element {
             </Fragment>
           ))}
           {data.invited.map((one) => (
-            <li key={one.email} class="channel">
+            <li key={one.email} class="channel resource">
+              <span class="emblem"><MailPlus aria-hidden="true" /></span>
               <span class="grow"><b>{one.email}</b> <small>invited as {one.role}, until <Time at={one.expires_at} now={now()} /></small></span>
               <Action class="button small" act={withdraw(one.email)}>Withdraw</Action>
             </li>

@@ -77,6 +77,6 @@ function Access({ person }: { person: Member }): JSX.Element {
 }
 
 export const TakeOver = ({ id, name, reload }: { id: string; name: string; reload: () => void }): JSX.Element => (
-  <Action class="button small" sure={`Take over ${name}? It goes on as your token. Anybody who has a copy can still use it.`}
+  <Action class="button small" harmless sure={`Take over ${name}? It goes on as your token. Anybody who has a copy can still use it.`}
     act={async () => { await api.POST("/api-tokens/{id}/take-over", byId(id)); reload(); }}>Take over</Action>
 );

@@ -14,8 +14,9 @@ import { DAYS, RouteForm, SCOPES, SUBJECTS } from "./route-form";
 import { RouteTester, stepText } from "./route-test";
 
 function matchText({ labels = {}, severity = [], scope = [], subject = [] }: RouteMatch): string {
-  const choices = [severity, scope.map((word) => SCOPES[word]), subject.map((word) => SUBJECTS[word] ?? word)].map((words) => words.join(" or "));
-  return [...labelTexts(labels), ...choices].filter(Boolean).join(", ") || "Every monitor";
+  const either = (lead: string, words: string[]): string => (words.length > 0 ? `${lead} ${words.join(" or ")}` : "");
+  const about = subject.length > 0 ? either("Incidents about", subject.map((word) => SUBJECTS[word] ?? word)) : "Incidents of monitors";
+  return [about, labelTexts(labels).join(", "), either("severity", severity), either("failing", scope.map((word) => SCOPES[word]))].filter(Boolean).join(" · ");
 }
 
 const hoursText = ({ on = [], from, until, time_zone }: RouteHours): string =>

@@ -1,4 +1,5 @@
 // One named secret: where its value comes from, where it may go, and what uses it.
+import { KeyRound } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { isAdmin, mayRotate } from "../access";
@@ -42,7 +43,8 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
     reload();
   };
   return (
-    <li class="channel secret">
+    <li id={secret.id} class="channel secret resource">
+      <span class="emblem"><KeyRound aria-hidden="true" /></span>
       <div class="grow">
         <b>{secret.name}</b>
         <Failure secret={secret} />

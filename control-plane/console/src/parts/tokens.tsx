@@ -1,4 +1,5 @@
 // API tokens: how CI, scripts and the command line sign in.
+import { SquareTerminal } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { mayTakeOver } from "../access";
@@ -23,7 +24,8 @@ export function ApiTokens(): JSX.Element {
       {data && data.items.length > 0 ? (
         <ul class="lines">
           {data.items.map((token) => (
-            <li key={token.id} id={token.id} class="channel">
+            <li key={token.id} id={token.id} class="channel resource">
+              <span class="emblem"><SquareTerminal aria-hidden="true" /></span>
               <span class="grow"><b>{token.name}</b> <code>{token.prefix}…</code> <small>{token.role}, of {token.person ?? "somebody who left"}</small> {token.paused && <small class="rule">paused</small>}</span>
               <small>{token.used_at ? <>used <Time at={token.used_at} now={now()} /></> : "never used"}</small>
               <small>{token.expires_at ? <>until <Time at={token.expires_at} now={now()} /></> : "no end"}</small>
@@ -58,13 +60,13 @@ function NewToken({ me, reload }: { me: Me | undefined; reload: () => void }): J
   };
   return (
     <div class="sunken">
-      <b>Make a token</b>
+      <b>Create a token</b>
       <div class="inline">
         <Field label="For" name="name" problems={problems} example="deploy pipeline">
           <input value={name} onInput={(event) => setName(event.currentTarget.value)} />
         </Field>
         <Field label="Role" name="role" problems={problems}><RoleChoice label="Role" value={role} most={me?.role ?? "editor"} choose={setRole} /></Field>
-        <Field label="Good for" name="expires_at" problems={problems}>
+        <Field label="Valid for" name="expires_at" problems={problems}>
           <select value={days} onChange={(event) => setDays(event.currentTarget.value)}>
             {LIVES.map(([count, words]) => <option key={count} value={count}>{words}</option>)}
           </select>

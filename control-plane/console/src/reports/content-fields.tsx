@@ -19,9 +19,9 @@ export const optionalTexts = ({ title, group_by, time_zone }: Content): Partial<
 export const ContentFields = ({ value, change, problems }: FieldsProps<Content>): JSX.Element => (
   <>
     <div class="field-row">
-      <ZoneField label="Time zone" name="time_zone" problems={problems} value={value.time_zone} change={(time_zone) => change({ time_zone })} />
+      <ZoneField label="Time zone" name="time_zone" problems={problems} empty="UTC" value={value.time_zone} change={(time_zone) => change({ time_zone })} />
       <TextField label="Title" name="title" problems={problems} value={value.title} change={(title) => change({ title })} />
-      <TextField label="Group by" name="group_by" problems={problems} hint="A label, such as team." value={value.group_by} change={(group_by) => change({ group_by })} />
+      <TextField label="Group by" name="group_by" problems={problems} empty="No groups" hint="A label, such as team." value={value.group_by} change={(group_by) => change({ group_by })} />
     </div>
     <SelectionFields problems={problems} value={value} change={change} />
     <CheckField label="For a customer: no targets, causes and internal names" value={value.public} change={(isOn) => change({ public: isOn })} />

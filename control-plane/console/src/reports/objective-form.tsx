@@ -57,7 +57,7 @@ export function ObjectiveForm({ stored, close }: { stored?: Objective; close: ()
               <TextField label="Target, %" name="target" problems={problems} hint="The share of time that must be good." value={draft.target} change={(target) => change({ target })} />
               <TextField label="Latency" name="latency" problems={problems} empty="None: only availability" example="500ms" value={draft.latency} change={(latency) => change({ latency })} />
               <SelectField label="Window" name="period" options={["rolling", "month"]} words={WINDOWS} value={isMonth ? "month" : "rolling"} change={(word) => change({ isMonth: word === "month" })} />
-              {isMonth ? <ZoneField label="Time zone" name="time_zone" problems={problems} value={draft.time_zone} change={(time_zone) => change({ time_zone })} />
+              {isMonth ? <ZoneField label="Time zone" name="time_zone" problems={problems} empty="UTC" value={draft.time_zone} change={(time_zone) => change({ time_zone })} />
                 : <TextField label="Length" name="window" problems={problems} example="30d" value={draft.window} change={(window) => change({ window })} />}
             </div>
             <ChannelPicker label="Notify" name="notify" problems={problems} empty="Routes, or the default channels" value={draft.notify} change={(notify) => change({ notify })} />

@@ -38,7 +38,7 @@ export function ReportView({ asked, page }: { asked: ReportQuery; page: string }
       <Action act={async () => save(`${stem}.json`, await fetchReport(asked))}>JSON</Action>
       <Action act={async () => save(`${stem}-${table}.csv`, await fetchReport({ ...asked, format: "csv", table }))}>CSV</Action>
       <select aria-label="Table of the CSV file" value={table} onChange={(event) => setTable(event.currentTarget.value)}>
-        {TABLES.map((name) => <option key={name} value={name}>of {name}</option>)}
+        {TABLES.map((name) => <option key={name} value={name}>of {name === "objectives" ? "SLOs" : name}</option>)}
       </select>
     </span>
   );

@@ -1,10 +1,12 @@
 // The schedules that mail reports, each with its newest mails.
+import { CalendarClock } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
 import { useAll } from "../api/load";
 import { may } from "../api/me";
 import type { ReportMail, ReportSchedule } from "../api/types";
+import { sentence } from "../errors";
 import { Action } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing } from "../parts/page";
@@ -24,14 +26,15 @@ function outcome(mail: ReportMail | undefined): [State, string] {
 
 function Recipient({ address, mail }: { address: string; mail: ReportMail | undefined }): JSX.Element {
   const [state, text] = outcome(mail);
-  return <li><Glyph state={state} /> {address} <small>{text}</small> {mail?.failure && !mail.sent_at && <span class="rule">{mail.failure}</span>}</li>;
+  return <li><Glyph state={state} /> {address} <small>{text}</small> {mail?.failure && !mail.sent_at && <span class="rule">{sentence(mail.failure)}</span>}</li>;
 }
 
 function ScheduleLine({ schedule, reload }: { schedule: ReportSchedule; reload: () => void }): JSX.Element {
   const [isEditing, setEditing] = useState(false);
   const { id, name, every, to, state } = schedule;
   return (
-    <li class="channel">
+    <li id={id} class="channel resource">
+      <span class="emblem"><CalendarClock aria-hidden="true" /></span>
       <span class="grow">
         <b>{name}</b> <small>{schedule.title}</small>
         <small class="message">{schedule.public ? "For a customer" : "Internal"}: {selectionText(schedule)}</small>
@@ -40,7 +43,7 @@ function ScheduleLine({ schedule, reload }: { schedule: ReportSchedule; reload: 
       <ul class="grow">{to.map((address) => <Recipient key={address} address={address} mail={state.mails.find((mail) => mail.recipient === address)} />)}</ul>
       {may("editor") && (
         <span class="inline">
-          <Action class="button small" sure={`Mail the report of the last ${every} to ${to.join(", ")}?`} act={() => api.POST("/report-schedules/{id}/send", byId(id)).then(reload)}>Send now</Action>
+          <Action class="button small" harmless sure={`Mail the report of the last ${every} to ${to.join(", ")}?`} act={() => api.POST("/report-schedules/{id}/send", byId(id)).then(reload)}>Send now</Action>
           <button type="button" class="button small" aria-expanded={isEditing} onClick={() => setEditing(!isEditing)}>Edit</button>
           <Action class="button small" sure={`Delete the schedule ${name}?`} act={() => api.DELETE("/report-schedules/{id}", byId(id)).then(reload)}>Delete</Action>
         </span>

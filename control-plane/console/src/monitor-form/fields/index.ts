@@ -39,7 +39,7 @@ const WHAT: Option[] = [
   { at: "labels", label: "Labels", as: "labels", hint: "Such as team:payments. Routes and filters use them." },
 ];
 
-const NOTIFIED: Option[] = [{ at: "notify", label: "Channels", as: "channels", hint: "Routes may add others. Without any, the default channels are notified." }];
+const NOTIFIED: Option[] = [{ at: "notify", label: "Channels", as: "channels", empty: "Routes, or the default channels", hint: "Routes may add others." }];
 
 const TRACING: Option[] = [
   { at: "trace", label: "Send the header traceparent with each check", as: "yes" },
