@@ -1,21 +1,54 @@
-//! Alerts and dashboards read only metrics that the catalogue `docs/metrics.md` names.
+//! The reference lists the metrics that exist, and alerts and dashboards read only those.
 //!
-//! The catalogue is what stands in backticks in the first column of its tables. A
-//! histogram is catalogued by its own name and read as `_bucket`, `_sum` or `_count`;
-//! what a rule file records may be read by the others.
+//! The catalogue is the first column of its table, and the subjects of its lists. A test of
+//! `control-plane/services` holds the table. A histogram is catalogued by its own name and read
+//! as `_bucket`, `_sum` or `_count`. What a rule file records may be read by the others.
 
 use std::collections::BTreeSet;
 
 use super::promql::metrics_in;
+use super::reference::{section, subjects};
 use super::{Finding, Tree};
 
-const CATALOGUE: &str = "docs/metrics.md";
+const CATALOGUE: &str = "docs/reference/metrics.md";
+/// Each section with a list, and the code that exports its metrics.
+const EXPORTERS: [(&str, &[&str]); 2] = [
+    ("Agent", &["agent/src/metrics.rs", "agent/src/metrics/"]),
+    (
+        "Results of checks",
+        &["control-plane/core/src/probe_metrics/", "control-plane/api/src/v1/probe_metrics/"],
+    ),
+];
+/// In that code, a string that starts with one of these names a metric.
+const PREFIXES: [&str; 4] = ["agent_", "hyperverge_", "monitor_", "probe_"];
 const READERS: [&str; 2] = ["deploy/prometheus", "deploy/grafana"];
 /// Made by Prometheus itself about every target.
 const BUILT_IN: [&str; 3] = ["up", "scrape_duration_seconds", "ALERTS"];
 const HISTOGRAM_SUFFIXES: [&str; 3] = ["_bucket", "_sum", "_count"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
+    let mut findings = check_readers(tree);
+    for (title, paths) in EXPORTERS {
+        let listed = catalogued(section(tree.text(CATALOGUE).unwrap_or_default(), title));
+        let files = tree.below("").filter(|(path, _)| paths.iter().any(|it| path.starts_with(it)));
+        let exported: BTreeSet<&str> = files.flat_map(|(_, code)| exported(code)).collect();
+        findings.extend(listed.symmetric_difference(&exported).map(|name| {
+            let fault = if listed.contains(name) { "has the unknown metric" } else { "lacks" };
+            Finding::of(CATALOGUE, format!("{title} {fault} `{name}`"))
+        }));
+    }
+    findings
+}
+
+fn exported(code: &str) -> impl Iterator<Item = &str> {
+    let code = code.split_once("#[cfg(test)]").map_or(code, |(before, _)| before);
+    code.split('"').filter(|text| {
+        PREFIXES.iter().any(|prefix| text.starts_with(prefix))
+            && text.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
+    })
+}
+
+fn check_readers(tree: &Tree) -> Vec<Finding> {
     let readers: Vec<(&str, &str)> = READERS.iter().flat_map(|folder| tree.below(folder)).collect();
     let mut known: BTreeSet<&str> = tree.text(CATALOGUE).map(catalogued).unwrap_or_default();
     known.extend(
@@ -47,7 +80,8 @@ fn is_known(name: &str, known: &BTreeSet<&str>) -> bool {
 fn catalogued(page: &str) -> BTreeSet<&str> {
     page.lines()
         .filter_map(|line| line.trim_start().strip_prefix('|')?.split('|').next())
-        .filter_map(|cell| cell.split('`').nth(1))
+        .chain(subjects(page))
+        .flat_map(|names| names.split('`').skip(1).step_by(2))
         .map(|name| name.split('{').next().unwrap_or(name))
         .collect()
 }
@@ -103,7 +137,7 @@ mod tests {
         let rules = "groups:\n- rules:\n  - alert: A\n    expr: |\n      probe_success == 0 and\n      gone > 1\n    for: 1m\n";
         assert_eq!(
             unknown_in("deploy/prometheus/alerts.yaml", rules),
-            [(4, "`gone` is not in docs/metrics.md".to_owned())]
+            [(4, "`gone` is not in docs/reference/metrics.md".to_owned())]
         );
     }
 
@@ -112,6 +146,18 @@ mod tests {
         let rules =
             "- record: a:b\n  expr: rate(ingest_seconds_bucket[5m])\n- alert: A\n  expr: a:b > 0\n";
         assert_eq!(unknown_in("deploy/prometheus/rules.yaml", rules), []);
+    }
+
+    #[test]
+    fn a_list_that_differs_from_its_code_is_found() {
+        let page = "# Metrics\n\n## Agent\n- `agent_up{lane}`, `agent_gone`: not `agent_new`\n";
+        let code = r#"gauge("agent_up", "lane"); gauge("agent_new"); #[cfg(test)] "agent_test""#;
+        let tree = Tree::of(&[(CATALOGUE, page), ("agent/src/metrics.rs", code)]);
+        let messages: Vec<String> = check(&tree).into_iter().map(|found| found.message).collect();
+        assert_eq!(
+            messages,
+            ["Agent has the unknown metric `agent_gone`", "Agent lacks `agent_new`"]
+        );
     }
 
     #[test]

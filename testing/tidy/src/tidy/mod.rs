@@ -18,8 +18,10 @@ mod module_head;
 mod promql;
 mod pure_dependencies;
 mod pure_imports;
+mod reference;
 mod root_paths;
 mod runbooks;
+mod settings;
 mod tree;
 
 use std::fmt;
@@ -32,7 +34,7 @@ const PURE_CRATES: [&str; 4] = ["protocol", "api-types", "control-plane/core", "
 type Check = fn(&Tree) -> Vec<Finding>;
 
 /// Every rule, by the name that its findings carry.
-pub(crate) const RULES: [(&str, Check); 13] = [
+pub(crate) const RULES: [(&str, Check); 14] = [
     ("file-length", file_length::check),
     ("file-names", file_names::check),
     ("module-head", module_head::check),
@@ -44,6 +46,7 @@ pub(crate) const RULES: [(&str, Check); 13] = [
     ("links", links::check),
     ("migrations", migrations::check),
     ("metric-names", metric_names::check),
+    ("settings", settings::check),
     ("runbooks", runbooks::check),
     ("fields", fields::check),
 ];

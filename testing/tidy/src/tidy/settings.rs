@@ -1,0 +1,95 @@
+//! The reference has each setting of `packaging/config/` with its default, and no other.
+//!
+//! The tests `shipped_configuration` of both programs hold those files against the code.
+
+use std::collections::BTreeMap;
+
+use super::reference::{section, subjects};
+use super::{Finding, Tree};
+
+const PAGE: &str = "docs/reference/settings.md";
+/// Each section of the page, and its file.
+const PROGRAMS: [(&str, &str); 2] = [
+    ("Control plane", "packaging/config/control-plane.toml"),
+    ("Agent", "packaging/config/agent.toml"),
+];
+
+/// Dotted keys and their defaults.
+type Defaults<'a> = BTreeMap<String, &'a str>;
+
+pub(super) fn check(tree: &Tree) -> Vec<Finding> {
+    let page = tree.text(PAGE).unwrap_or_default();
+    let mut messages = Vec::new();
+    for (title, file) in PROGRAMS {
+        let shipped = shipped(tree.text(file).unwrap_or_default());
+        let mut listed = listed(section(page, title));
+        for (key, default) in shipped {
+            if listed.remove(&key) != Some(default) {
+                messages.push(format!("{title} must list `{key}` with the default `{default}`"));
+            }
+        }
+        messages.extend(listed.keys().map(|key| format!("`{key}` is not in {file}")));
+    }
+    messages.into_iter().map(|message| Finding::of(PAGE, message)).collect()
+}
+
+/// The lines `#key = value`. Prose has a blank after its `#`.
+fn shipped(file: &str) -> Defaults<'_> {
+    let mut prefix = String::new();
+    let mut defaults = Defaults::new();
+    for line in file.lines().filter(|line| !line.starts_with("# ")) {
+        if let Some(table) = line.strip_prefix('[') {
+            prefix = table.replace(']', ".");
+        } else if let Some((key, value)) = line.trim_start_matches('#').split_once(" = ") {
+            let default = if value == "[]" { "" } else { value.trim_matches('"') };
+            defaults.insert(format!("{prefix}{key}"), default);
+        }
+    }
+    defaults
+}
+
+/// A code span is a key, or in parentheses the default of the key before it.
+fn listed(text: &str) -> Defaults<'_> {
+    let mut defaults = Defaults::new();
+    for subject in subjects(text) {
+        let parts: Vec<&str> = subject.split('`').collect();
+        let mut key = "";
+        for pair in parts.chunks_exact(2) {
+            let is_default = pair[0].ends_with('(');
+            key = if is_default { key } else { pair[1] };
+            defaults.insert(key.to_owned(), if is_default { pair[1] } else { "" });
+        }
+    }
+    defaults
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE: &str = "# a = b\n#dir = \"/var\"\n[log]\n#level = \"info\"\n#hide = []\n";
+
+    fn messages(list: &str) -> Vec<String> {
+        let page = format!("# Settings\n\n## Agent\n{list}\n## Other\n- `PORT`: a port\n");
+        let tree = Tree::of(&[(PROGRAMS[1].1, FILE), (PAGE, &page)]);
+        check(&tree).into_iter().map(|found| found.message).collect()
+    }
+
+    #[test]
+    fn a_complete_list_passes() {
+        let list = "- `dir` (`/var`): not `x`\n- `log.hide`†, `log.level` (`info`): logs\n";
+        assert_eq!(messages(list), [""; 0]);
+    }
+
+    #[test]
+    fn a_wrong_default_a_missing_key_and_an_unknown_key_are_found() {
+        assert_eq!(
+            messages("- `dir` (`/srv`), `log.level` (`info`), `gone`: all\n"),
+            [
+                "Agent must list `dir` with the default `/var`",
+                "Agent must list `log.hide` with the default ``",
+                "`gone` is not in packaging/config/agent.toml",
+            ]
+        );
+    }
+}
