@@ -1,6 +1,6 @@
 //! Incidents, with their groups, timelines and comments.
 
-use crate::{RegionPath, Timestamp, Word};
+use crate::{Flapping, RegionPath, Timestamp, Word};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
@@ -43,6 +43,9 @@ pub struct Incident {
     /// How it ended. Null while the incident is open.
     #[serde(default)]
     pub end: Option<IncidentEnd>,
+    /// Set while the incident is open and its monitor flaps.
+    #[serde(default)]
+    pub flapping: Option<Flapping>,
     pub acknowledged_at: Option<Timestamp>,
     pub acknowledged_by: Option<Person>,
     /// The reason that most regions give, as a code.
@@ -167,8 +170,8 @@ pub struct IncidentEvent {
     pub number: i64,
     pub at: Timestamp,
     /// `opened`, `widened` (it got worse), `narrowed`, `changed`, `held` (a notification or the end
-    /// waits), `grouped`, `paged` (notifications were queued), `acknowledged`, `comment`,
-    /// `resolved` or `corrected` (late results moved its start or its end).
+    /// waits), `grouped`, `paged` (notifications were queued), `acknowledged`, `unacknowledged`,
+    /// `comment`, `resolved` or `corrected` (late results moved its start or its end).
     pub kind: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,

@@ -18,6 +18,9 @@ use uuid::Uuid;
 pub struct Silence {
     /// The reason.
     pub comment: String,
+    /// The incident that it covers, with the group that this leads, besides what `matchers` names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incident_id: Option<Uuid>,
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(inline))]
     pub shared: Suppression,
@@ -31,7 +34,14 @@ pub struct NewSilence {
     /// The reason.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Line))]
     pub comment: String,
+    /// Required without `incident_id`.
+    #[serde(default)]
     pub matchers: Matchers,
+    /// Covers this incident of any subject, and the group that it leads. Without `matchers`, the
+    /// silence also covers later incidents of the same monitor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(example = json!(null)))]
+    pub incident_id: Option<Uuid>,
     /// The start. The default is now, which also replaces a time in the past.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<Timestamp>,

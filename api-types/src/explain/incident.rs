@@ -47,6 +47,9 @@ pub struct ExplainedDecision {
     pub reasons: Vec<String>,
     /// The state of the regions that led to the decision.
     pub vote: Option<VoteCount>,
+    /// Set if the decision keeps the incident open because it flaps: the end of that wait.
+    #[serde(default)]
+    pub flapping_until: Option<Timestamp>,
     pub replay: ExplainedReplay,
     /// The stored input of the decision.
     #[cfg_attr(feature = "openapi", schema(value_type = Object))]

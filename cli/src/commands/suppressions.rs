@@ -96,7 +96,8 @@ pub(crate) async fn silences(command: SuppressionsCommand<Once>) -> Result<()> {
 
 /// Runs `hyperverge maintenance …`.
 pub(crate) async fn maintenance(command: SuppressionsCommand<RepeatOptions>) -> Result<()> {
-    let request = |NewSilence { comment, matchers, starts_at, ends_at }, repeats: RepeatOptions| {
+    let request = |new, repeats: RepeatOptions| {
+        let NewSilence { comment, matchers, starts_at, ends_at, .. } = new;
         Ok(NewMaintenanceWindow {
             name: comment,
             matchers,
@@ -129,6 +130,7 @@ async fn run<R: Resource, N: Serialize, O: clap::Args>(
             let new = NewSilence {
                 comment: text,
                 matchers: Matchers { monitors: monitor, labels: labels(&label)? },
+                incident_id: None,
                 starts_at,
                 ends_at,
             };

@@ -48,10 +48,11 @@ async fn print_news(scene: &Scene, position: &mut Position) -> Result<(), Client
     Ok(())
 }
 
-fn print(ExplainedDecision { kind, summary, reasons, .. }: &ExplainedDecision) {
+fn print(decision: &ExplainedDecision) {
+    let ExplainedDecision { kind, summary, reasons, flapping_until, .. } = decision;
     match kind.as_str() {
         "opened" | "widened" | "resolved" => note(&format!("incident {kind}: {summary}")),
-        "held" if summary.contains("is flapping") => {
+        "held" if flapping_until.is_some() => {
             note(&format!("no all-clear yet: {summary}"));
             // The first reason only counts the regions.
             for reason in reasons.iter().skip(1) {

@@ -1,4 +1,4 @@
-//! `hyperverge incidents ack`.
+//! `hyperverge incidents ack` and `unack`.
 
 use super::{One, show};
 use anyhow::Result;
@@ -8,4 +8,10 @@ pub(super) async fn run(one: One) -> Result<()> {
     let (client, incident) = one.incident.find().await?;
     let path = format!("{incident}/acknowledge");
     one.output.print(&client.post(&path, &json!({})).await?, show::show)
+}
+
+pub(super) async fn undo(one: One) -> Result<()> {
+    let (client, incident) = one.incident.find().await?;
+    client.delete(&format!("{incident}/acknowledge")).await?;
+    one.output.print(&client.get(&incident).await?, show::show)
 }

@@ -3,7 +3,7 @@
 use super::One;
 use crate::print::{self, optional};
 use anyhow::Result;
-use hyperverge_api_types::{Incident, IncidentEnd, IncidentRegion};
+use hyperverge_api_types::{Flapping, Incident, IncidentEnd, IncidentRegion};
 
 pub(super) async fn run(one: One) -> Result<()> {
     let (client, incident) = one.incident.find().await?;
@@ -24,6 +24,7 @@ pub(super) fn show(incident: &Incident) {
         ("ended", optional(&incident.recovered_at)),
         ("end", optional(&incident.end.as_ref().map(end))),
         ("resolved", optional(&incident.resolved_at)),
+        ("flapping", optional(&incident.flapping.as_ref().map(flapping))),
         ("acknowledged", optional(&incident.acknowledged_at)),
         ("group", optional(&incident.group.as_ref().map(|group| &group.summary))),
     ] {
@@ -41,4 +42,11 @@ pub(super) fn show(incident: &Incident) {
 fn end(IncidentEnd { kind, reason }: &IncidentEnd) -> String {
     let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
     format!("{kind}{reason}").replace('_', " ")
+}
+
+fn flapping(Flapping { settle, resolves_at, .. }: &Flapping) -> String {
+    match resolves_at {
+        Some(at) => format!("up again; it resolves at {at} unless it fails before"),
+        None => format!("it resolves when the monitor has been up for {settle}"),
+    }
 }

@@ -93,6 +93,7 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
         flap: flap::Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 },
         turns: Vec::new(),
         settle_until: None,
+        wait_ended_by: None,
         unknown_since: None,
         recovered_at: None,
         recheck_ms: None,

@@ -72,7 +72,7 @@ macro_rules! select {
     ($($which:literal),+) => {
         concat!(
             "SELECT kind, id, matchers, starts_at, ends_at, first_ends_at, repeats, text, revision,
-                created_by, created_at, name_changes
+                created_by, created_at, name_changes, incident_id
             FROM suppressions WHERE organisation_id = $1 AND ",
             $($which),+
         )
@@ -100,11 +100,12 @@ macro_rules! table {
                 "'"
             ),
             insert: "INSERT INTO suppressions (organisation_id, id, kind, text, matchers, starts_at,
-                    ends_at, first_ends_at, repeats, revision, created_by, created_at, name_changes)
-                VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)",
+                    ends_at, first_ends_at, repeats, revision, created_by, created_at, name_changes,
+                    incident_id)
+                VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
             update: "UPDATE suppressions SET kind = $3, text = $4, matchers = $5, starts_at = $6,
                     ends_at = $7, first_ends_at = $8, repeats = $9, revision = $10, created_by = $11,
-                    created_at = $12, name_changes = $13
+                    created_at = $12, name_changes = $13, incident_id = $14
                 WHERE organisation_id = $1 AND id = $2",
             read,
         }
@@ -120,8 +121,17 @@ pub async fn active(
     organisation: Uuid,
     at: i64,
 ) -> Result<Vec<Suppression>, StoreError> {
-    let rows = active_rows(tx, organisation, at).await?;
-    Ok(rows.into_iter().flat_map(|row| row.each(&(at..at + 1))).collect())
+    within(tx, organisation, &(at..at + 1)).await
+}
+
+/// The same for a time range, with a suppression for each occurrence.
+pub async fn within(
+    tx: &mut Tx,
+    organisation: Uuid,
+    range: &Range<i64>,
+) -> Result<Vec<Suppression>, StoreError> {
+    let rows = active_rows(tx, organisation, range).await?;
+    Ok(rows.into_iter().flat_map(|row| row.each(range)).collect())
 }
 
 /// The same, with the names that its monitors had at that time.
@@ -131,7 +141,7 @@ pub async fn active_then(
     at: i64,
 ) -> Result<Vec<Suppression>, StoreError> {
     let (moment, mut found) = (at..at + 1, Vec::new());
-    for mut row in active_rows(tx, organisation, at).await? {
+    for mut row in active_rows(tx, organisation, &moment).await? {
         if let Some((_, then)) = row.name_changes.periods(&row.suppression.matchers, &moment).pop()
         {
             row.suppression.matchers = then;
@@ -144,11 +154,29 @@ pub async fn active_then(
 async fn active_rows(
     tx: &mut Tx,
     organisation: Uuid,
-    at: i64,
+    range: &Range<i64>,
 ) -> Result<Vec<StoredSuppression>, StoreError> {
-    const SQL: &str = select!("starts_at <= $2 AND ends_at > $2 ORDER BY id LIMIT $3");
+    const SQL: &str = select!("starts_at < $3 AND ends_at > $2 ORDER BY id LIMIT $4");
     let limit = limits::SILENCES + limits::MAINTENANCE_WINDOWS;
-    tx.fetch_all(SQL, params![organisation, at, limit]).await?.iter().map(read).collect()
+    tx.fetch_as(SQL, params![organisation, range.start, range.end, limit], read).await
+}
+
+/// The times of the silences that name an incident and touch `range`, by that incident.
+pub async fn of_incidents(
+    tx: &mut Tx,
+    organisation: Uuid,
+    range: &Range<i64>,
+) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
+    const SQL: &str = "SELECT incident_id, starts_at, ends_at FROM suppressions
+        WHERE organisation_id = $1 AND incident_id IS NOT NULL AND starts_at < $3 AND ends_at > $2
+        ORDER BY starts_at, id LIMIT $4";
+    let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
+    let mut found: BTreeMap<Uuid, Vec<Range<i64>>> = BTreeMap::new();
+    for row in &tx.fetch_all(SQL, values).await? {
+        let time = row.get("starts_at")?..row.get("ends_at")?;
+        found.entry(row.get("incident_id")?).or_default().push(time);
+    }
+    Ok(found)
 }
 
 /// When these monitors were in maintenance within `range`, by their names and labels of that time.
@@ -209,6 +237,7 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
             kind: row.word("kind")?,
             text: row.get("text")?,
             matchers: row.json("matchers")?,
+            incident_id: row.get("incident_id")?,
             starts_at: row.get("starts_at")?,
             ends_at: row.get::<Option<i64>>("first_ends_at")?.unwrap_or(over_at),
         },
@@ -236,7 +265,8 @@ impl Record for StoredSuppression {
     }
 
     fn values(&self) -> Result<Vec<Value>, StoreError> {
-        let Suppression { id, kind, text, matchers, starts_at, ends_at } = &self.suppression;
+        let Suppression { id, kind, text, matchers, incident_id, starts_at, ends_at } =
+            &self.suppression;
         let matchers = json_text("matchers", matchers)?;
         let repeats = self.repeats.as_ref().map(|one| json_text("repeats", one)).transpose()?;
         let first_ends_at = self.repeats.as_ref().map(|_| *ends_at);
@@ -252,7 +282,8 @@ impl Record for StoredSuppression {
             self.revision,
             self.created_by,
             self.created_at,
-            json_text("name_changes", &self.name_changes)?
+            json_text("name_changes", &self.name_changes)?,
+            *incident_id
         ])
     }
 }

@@ -55,6 +55,7 @@ pub(super) async fn silence(
         kind: SuppressionKind::Silence,
         text: format!("{}, silenced by {who}", incident.summary),
         matchers: Matchers { labels: Default::default(), monitors },
+        incident_id: None,
         starts_at: now,
         ends_at: now.saturating_add(i64::from(hours) * HOUR_MS),
     };

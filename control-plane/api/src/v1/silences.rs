@@ -1,6 +1,6 @@
 //! Silences: they suppress notifications about a known problem.
 
-use super::suppressions::{self, Change, New, Schedule, SuppressionView, SuppressionsQuery};
+use super::suppressions::{self, Change, Extras, New, SuppressionView, SuppressionsQuery};
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
@@ -16,6 +16,7 @@ use hyperverge_control_core::notification::suppression::SuppressionKind;
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
+use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, patch, delete))
@@ -24,8 +25,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 impl SuppressionView for types::Silence {
     const KIND: SuppressionKind = SuppressionKind::Silence;
 
-    fn new(comment: String, shared: types::Suppression, _: Schedule) -> Self {
-        Self { comment, shared }
+    fn new(comment: String, shared: types::Suppression, extras: Extras) -> Self {
+        Self { comment, incident_id: extras.incident_id, shared }
     }
 
     fn shared(&self) -> &types::Suppression {
@@ -47,6 +48,8 @@ struct SilenceChange {
     comment: Option<String>,
     /// Cannot change. You can leave it out.
     matchers: Option<types::Matchers>,
+    /// Cannot change. You can leave it out.
+    incident_id: Option<Uuid>,
     /// Cannot change. You can leave it out.
     starts_at: Option<Timestamp>,
 }
@@ -75,6 +78,7 @@ async fn create(
     let new = body.copied(&returned::SILENCE)?.map(|new: types::NewSilence| New {
         text: new.comment,
         matchers: new.matchers,
+        incident_id: new.incident_id,
         starts_at: new.starts_at,
         ends_at: new.ends_at,
         repeats: None,
@@ -111,6 +115,7 @@ async fn patch(
     let change = change.map(|change: SilenceChange| Change {
         text: change.comment,
         matchers: change.matchers,
+        incident_id: change.incident_id,
         is_from_file: false,
         starts_at: change.starts_at,
         ends_at: change.ends_at,

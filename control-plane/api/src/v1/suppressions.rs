@@ -14,7 +14,7 @@ use hyperverge_control_core::notification::repeat::{NEVER, NEXT_WITHIN_MS, Repea
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
-use hyperverge_control_store::{StoreError, Table, Tx, Value, monitors, params};
+use hyperverge_control_store::{StoreError, Table, Tx, Value, incidents, monitors, params};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -57,6 +57,7 @@ pub(super) struct SuppressionsQuery {
 pub(crate) struct New {
     pub text: String,
     pub matchers: types::Matchers,
+    pub incident_id: Option<Uuid>,
     pub starts_at: Option<Timestamp>,
     pub ends_at: Timestamp,
     pub repeats: Option<types::Repeats>,
@@ -66,6 +67,7 @@ pub(crate) struct New {
 pub(crate) struct Change {
     pub text: Option<String>,
     pub matchers: Option<types::Matchers>,
+    pub incident_id: Option<Uuid>,
     /// A file may change `matchers.monitors`, because a rename must not block it.
     pub is_from_file: bool,
     pub starts_at: Option<Timestamp>,
@@ -73,8 +75,9 @@ pub(crate) struct Change {
     pub repeats: Option<types::Repeats>,
 }
 
-/// The fields that only a repeating window has.
-pub(super) struct Schedule {
+/// The fields that only one kind has.
+pub(super) struct Extras {
+    pub(super) incident_id: Option<Uuid>,
     pub(super) repeats: Option<types::Repeats>,
     pub(super) next_starts_at: Option<Timestamp>,
 }
@@ -83,7 +86,7 @@ pub(super) struct Schedule {
 pub(super) trait SuppressionView: Serialize + Send {
     const KIND: SuppressionKind;
 
-    fn new(text: String, shared: types::Suppression, schedule: Schedule) -> Self;
+    fn new(text: String, shared: types::Suppression, extras: Extras) -> Self;
     fn shared(&self) -> &types::Suppression;
     fn next_starts_at(&self) -> Option<Timestamp>;
 }
@@ -113,6 +116,16 @@ impl<V: SuppressionView> View for V {
         let repeats = new.repeats.clone().map(Repeats::from);
         let first = first_time(&new, repeats.as_ref(), now);
         let mut matchers = read_matchers(new.matchers);
+        if let Some(id) = new.incident_id {
+            let unknown = || Problem::field("incident_id", "must be the id of an incident");
+            let incident =
+                incidents::get(at.tx, caller.organisation, id).await?.ok_or_else(unknown)?;
+            // An outage after a warning is another incident of the monitor.
+            if let Some(id) = incident.monitor_id().filter(|_| matchers.is_empty()) {
+                let monitor = monitors::get(at.tx, caller.organisation, id).await?;
+                matchers.monitors.extend(monitor.map(|monitor| monitor.spec.name));
+            }
+        }
         for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
                 && let Some(known) = monitors::get(at.tx, caller.organisation, id).await?
@@ -125,6 +138,7 @@ impl<V: SuppressionView> View for V {
             kind: V::KIND,
             text: new.text,
             matchers,
+            incident_id: new.incident_id,
             starts_at: first.start,
             ends_at: first.end,
         };
@@ -173,6 +187,7 @@ impl<V: SuppressionView> View for V {
         }
         let fields = [
             ("matchers", matchers),
+            ("incident_id", change.incident_id.is_some_and(|id| Some(id) != present.incident_id)),
             ("starts_at", starts_at),
             ("ends_at", ends_at),
             ("repeats", repeats),
@@ -214,7 +229,8 @@ impl<V: SuppressionView> View for V {
             let soon = at.now..at.now + NEXT_WITHIN_MS;
             let next = row.times(&soon).into_iter().find(|time| time.end > at.now);
             let next_starts_at = next.as_ref().map(|time| Timestamp(time.start));
-            let Suppression { id, text, matchers, starts_at, ends_at, .. } = row.suppression;
+            let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =
+                row.suppression;
             let shared = types::Suppression {
                 id,
                 source: owners.get(&id).cloned(),
@@ -234,7 +250,8 @@ impl<V: SuppressionView> View for V {
                 created_at: Timestamp(row.created_at),
                 revision: row.revision,
             };
-            let schedule = Schedule {
+            let schedule = Extras {
+                incident_id,
                 next_starts_at: next_starts_at.filter(|_| row.repeats.is_some()),
                 repeats: row.repeats.map(show_repeats),
             };

@@ -214,6 +214,9 @@ fn about_outages() -> Vec<Row> {
         // The monitor stands in the body; `backtests.rs` tells of one that is there.
         row(post.clone(), "/api/v1/backtests", Viewer, || json!({ "monitor": "m" }), 422),
         row(post.clone(), "/api/v1/incidents/{id}/acknowledge", Editor, nothing, 200),
+        row(Method::DELETE, "/api/v1/incidents/{id}/acknowledge", Editor, nothing, 200),
+        row(post.clone(), "/api/v1/incidents/{id}/resolve", Editor, nothing, 409),
+        row(get.clone(), "/api/v1/incidents/{id}/follow-ups", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/groups", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/groups/{id}", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/incidents/{id}/comments", Viewer, nothing, 200),

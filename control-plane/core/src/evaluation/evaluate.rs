@@ -25,6 +25,16 @@ pub fn evaluate(
     group_wait_ms: i64,
     now: i64,
 ) -> MonitorChanges {
+    evaluate_for(snapshot, reports, (group_wait_ms, None), now)
+}
+
+/// See [`Input::wait_ended_by`].
+pub(super) fn evaluate_for(
+    snapshot: &mut MonitorSnapshot,
+    reports: &[RegionReports],
+    (group_wait_ms, wait_ended_by): (i64, Option<String>),
+    now: i64,
+) -> MonitorChanges {
     let mut changes = MonitorChanges::default();
     for region in reports {
         count(snapshot, region, now, &mut changes);
@@ -45,6 +55,7 @@ pub fn evaluate(
         open: incident.clone(),
         turns: next.turns,
         settle_until: next.settle_until,
+        wait_ended_by,
         recovered_at: next.recovered_at,
         revoked: revoked.map(|seat| seat.region.clone()).collect(),
         ..Input::new(&monitor.spec, evaluation, group_wait_ms)
@@ -108,15 +119,19 @@ fn is_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: i64) -
     let is_young = |open: &Open| (0..SPREAD_MS).contains(&(now - open.opened_at));
     let is_unknown =
         incident.as_ref().is_some_and(|it| !it.is_announced() && !it.stays_warning && is_young(it));
-    let mut rows = monitor.seats.iter().filter_map(|seat| seat.row.as_ref());
     is_unknown
         && state.settle_until.is_none()
         && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
-        && rows.any(|row| {
-            (row.state, row.revision) == (RegionState::Up, monitor.revision)
-                && row.failures > 0
-                && !row.reason.as_deref().is_some_and(is_inconclusive)
-        })
+        && begins_to_fail(monitor)
+}
+
+/// Whether the newest check of a region that is up has failed.
+pub(super) fn begins_to_fail(monitor: &WatchedMonitor) -> bool {
+    monitor.seats.iter().filter_map(|seat| seat.row.as_ref()).any(|row| {
+        (row.state, row.revision) == (RegionState::Up, monitor.revision)
+            && row.failures > 0
+            && !row.reason.as_deref().is_some_and(is_inconclusive)
+    })
 }
 
 /// Returns the monitor's recent checks if they have changed.

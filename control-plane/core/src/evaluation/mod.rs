@@ -11,6 +11,7 @@
 
 mod confirm;
 mod count;
+mod end_wait;
 mod evaluate;
 mod lasting;
 mod recheck;
@@ -32,6 +33,7 @@ pub use confirm::{
     confirm,
 };
 pub use count::{Counted, count_for_rate, count_reports};
+pub use end_wait::{WaitRefusal, end_wait};
 pub use evaluate::evaluate;
 pub use lasting::LastingOutage;
 pub use recheck::{Recheck, Rechecks, plan_recheck};

@@ -58,7 +58,9 @@ pub fn asked(evidence: &Value) -> Option<Input> {
 /// Runs the present planner with the stored input.
 pub fn decided_again(stored: &Stored<'_>) -> Decided {
     match stored.kind.parse() {
-        Ok(EventKind::Acknowledged | EventKind::Comment) => nobody("a person did it"),
+        Ok(EventKind::Acknowledged | EventKind::Unacknowledged | EventKind::Comment) => {
+            nobody("a person did it")
+        }
         Ok(EventKind::Paged | EventKind::Delayed | EventKind::Grouped)
             if stored.evidence.get("plan").is_some() =>
         {

@@ -93,6 +93,8 @@ pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: i64) -> C
     (closing.regions, closing.details) = (Some(evaluation.regions.clone()), Some(details.into()));
     let lost = unseen.iter().map(|it| format!("{} saw it fail and has no data now", it.region));
     closing.reasons.extend(lost);
+    let early = input.wait_ended_by.iter();
+    closing.reasons.extend(early.map(|by| format!("{by} ended the wait after flapping")));
     Condition::Over(end, closing)
 }
 

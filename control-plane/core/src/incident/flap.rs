@@ -7,6 +7,7 @@
 //! - The incident stays open, and nobody is notified.
 //! - It resolves with one notification when the target has been healthy for `settle` without a
 //!   break. Later recoveries of this incident must settle too, however far apart they are.
+//!   A person can end that wait while the target is up.
 //! - Nobody is notified of a return to the quorum that would be one turn too many.
 //!
 //! Turns below the quorum, and turns whose notification was suppressed, are counted apart from the

@@ -97,6 +97,8 @@ pub enum EventKind {
     Narrowed,
     Changed,
     Acknowledged,
+    /// Somebody undid the acknowledgement.
+    Unacknowledged,
     Resolved,
     /// A notification was written to the outbox.
     Paged,
@@ -116,6 +118,7 @@ words!(
     Narrowed = "narrowed",
     Changed = "changed",
     Acknowledged = "acknowledged",
+    Unacknowledged = "unacknowledged",
     Resolved = "resolved",
     Paged = "paged",
     Delayed = "held",
@@ -146,6 +149,9 @@ pub struct Input {
     #[serde(default)]
     #[serde(rename = "hold_until")]
     pub settle_until: Option<i64>,
+    /// Who asks to end that wait. It ends only if the monitor has recovered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_ended_by: Option<String>,
     /// Since when the verdict is unknown although results were due.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_since: Option<i64>,
@@ -183,6 +189,7 @@ impl Input {
             flap: flap::Rule::of(&policy.flap),
             turns: Vec::new(),
             settle_until: None,
+            wait_ended_by: None,
             unknown_since: None,
             recovered_at: None,
             recheck_ms: Some(recheck_ms(spec)),

@@ -82,6 +82,7 @@ fn condition(
 fn well(input: &Input, open: &Open, proof: Proof, now: i64) -> (Condition, Option<i64>) {
     let latest = now.saturating_add(input.flap.settle_ms);
     let until = match input.settle_until {
+        _ if input.wait_ended_by.is_some() => None,
         _ if open.is_rate() && !open.is_above_warning => None,
         // If the clock was set back, the stored time may be too far away.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),

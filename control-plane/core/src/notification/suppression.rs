@@ -35,18 +35,18 @@ impl Matchers {
     /// Whether notifications of a monitor with this name and these labels are suppressed.
     pub fn take_monitor(&self, name: &str, labels: &Labels) -> bool {
         let is_named = |one: &String| one == ANY || one == name;
-        let is_given = !self.labels.is_empty() || !self.monitors.is_empty();
-        is_given
+        !self.is_empty()
             && (self.monitors.is_empty() || self.monitors.iter().any(is_named))
             && labels::has_labels(labels, &self.labels)
     }
 
+    /// Empty matchers match nothing.
+    pub fn is_empty(&self) -> bool {
+        self.labels.is_empty() && self.monitors.is_empty()
+    }
+
     fn check(&self, problems: &mut Vec<FieldProblem>) {
         problems.extend(labels::check(&self.labels, "matchers.labels"));
-        if self.labels.is_empty() && self.monitors.is_empty() {
-            let rule = "must name a label or a monitor; the monitor `*` is every monitor";
-            problems.push(FieldProblem::new("matchers", rule));
-        }
         if self.monitors.len() > SUPPRESSION_MONITORS {
             let rule = format!("must be at most {SUPPRESSION_MONITORS} monitors");
             problems.push(FieldProblem::new("matchers.monitors", rule));
@@ -70,6 +70,8 @@ pub struct Suppression {
     /// The comment of a silence, the name of a maintenance window.
     pub text: String,
     pub matchers: Matchers,
+    /// It also covers this incident of any subject, and the group that the incident leads.
+    pub incident_id: Option<Uuid>,
     pub starts_at: i64,
     /// The first ms at which it is over.
     pub ends_at: i64,
@@ -85,6 +87,10 @@ impl Suppression {
         let mut problems: Vec<FieldProblem> =
             line_problem(field, &self.text, SUPPRESSION_TEXT_CHARS).into_iter().collect();
         self.matchers.check(&mut problems);
+        if self.matchers.is_empty() && self.incident_id.is_none() {
+            let rule = "must name a label or a monitor; the monitor `*` is every monitor";
+            problems.push(FieldProblem::new("matchers", rule));
+        }
         check_times(self.starts_at, self.ends_at, now, &mut problems);
         problems
     }
@@ -140,8 +146,20 @@ pub fn matching_suppression(
     facts: &Facts,
     now: i64,
 ) -> Option<ActiveSuppression> {
+    incident_suppression(suppressions, facts, &[], now)
+}
+
+/// The same for an incident that exists. `ids` are its own, and that of its group's lead.
+pub fn incident_suppression(
+    suppressions: &[Suppression],
+    facts: &Facts,
+    ids: &[Uuid],
+    now: i64,
+) -> Option<ActiveSuppression> {
     let active = suppressions.iter().filter(|one| one.starts_at <= now && now < one.ends_at);
-    let matching = active.filter(|one| one.matchers.take(facts));
+    let matching = active.filter(|one| {
+        one.incident_id.is_some_and(|id| ids.contains(&id)) || one.matchers.take(facts)
+    });
     // Compares all fields, so that the order of rows makes no difference.
     matching
         .map(|one| ActiveSuppression {

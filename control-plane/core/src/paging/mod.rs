@@ -47,8 +47,8 @@ use uuid::Uuid;
 
 pub use affected::AffectedMonitors;
 pub use alerts::{
-    AlertChanges, AlertKey, AlertMessage, AlertSnapshot, HeldMember, Level, Mark, Outbox,
-    RETURN_MS, Regrade, compare,
+    AlertChanges, AlertKey, AlertMessage, AlertSnapshot, FORECAST_MS, FollowUp, Forecast,
+    HeldMember, Level, Mark, Outbox, RETURN_MS, Regrade, compare, forecast,
 };
 pub use cause::{Cause, CauseKind, shared};
 pub use changes::{

@@ -12,7 +12,7 @@ use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::incident::{Finding, Incident, Track, recheck_ms, severity};
 use crate::notification::NoticeKind;
 use crate::notification::route::Facts;
-use crate::notification::suppression::{Suppression, matching_suppression};
+use crate::notification::suppression::{Suppression, incident_suppression};
 use crate::objective::ObjectiveSpec;
 use crate::severity::Severity;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -237,6 +237,9 @@ impl PagingSnapshot {
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
         // A silence that begins after an outage does not suppress its late notification.
         let failed_at = incident.resolved_at.and(incident.ended_at()).map_or(now, |at| at.min(now));
+        let group = incident.group_id.and_then(|id| self.groups.get(&id)).map(|(group, _)| group);
+        let group = group.filter(|group| group.has_member(incident));
+        let ids = [incident.id, group.map_or(incident.id, |group| group.lead_incident_id)];
         Candidate {
             severity: Some(self.severity(incident, is_outage)),
             notify_at: notify_after
@@ -265,7 +268,7 @@ impl PagingSnapshot {
                 Kind::Heartbeat => recheck_ms(spec).min(JOB_RECHECK_MS),
                 _ => recheck_ms(spec),
             }),
-            suppression: matching_suppression(&self.suppressions, &facts, failed_at),
+            suppression: incident_suppression(&self.suppressions, &facts, &ids, failed_at),
             others_healthy_at: self.others_healthy_at(incident),
             notified_by_region: self.is_notified_by_region(incident),
             found_late: incident.resolved_at == Some(incident.opened_at),

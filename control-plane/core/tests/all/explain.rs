@@ -53,6 +53,7 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         flap: flap::Rule::default(),
         turns: Vec::new(),
         settle_until: None,
+        wait_ended_by: None,
         unknown_since: None,
         recovered_at: None,
         recheck_ms: None,

@@ -45,6 +45,7 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         flap: Rule::default(),
         turns: Vec::new(),
         settle_until: None,
+        wait_ended_by: None,
         unknown_since: None,
         recovered_at: None,
         recheck_ms: None,

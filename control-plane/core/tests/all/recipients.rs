@@ -191,7 +191,15 @@ fn suppression(
     times: (i64, i64),
 ) -> Suppression {
     let (text, (starts_at, ends_at)) = (format!("{kind} {id}"), times);
-    Suppression { id: Uuid::from_u128(id), kind, text, matchers, starts_at, ends_at }
+    Suppression {
+        id: Uuid::from_u128(id),
+        kind,
+        text,
+        matchers,
+        incident_id: None,
+        starts_at,
+        ends_at,
+    }
 }
 
 #[test]

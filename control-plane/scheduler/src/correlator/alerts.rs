@@ -1,13 +1,10 @@
-//! Reads what a comparison of alerts depends on, and writes its result.
+//! Compares alerts, and writes the result.
 
-use super::{apply, load, offline};
-use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::paging::{AlertChanges, AlertSnapshot, Mark, RETURN_MS, compare};
+use super::apply;
+use hyperverge_control_core::paging::{AlertChanges, Mark, compare};
+use hyperverge_control_services::alerts::load_alerts;
 use hyperverge_control_store::alerts::marks::{self, StoredMark};
-use hyperverge_control_store::{
-    StoreError, Tx, alerts, channels, groups, incidents, intents, objectives, presence, states,
-    suppressions,
-};
+use hyperverge_control_store::{StoreError, Tx, alerts, groups, incidents, states};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -16,7 +13,7 @@ use uuid::Uuid;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Request<'a> {
     pub(super) incidents: Vec<Uuid>,
-    /// See [`AlertSnapshot`].
+    /// See [`AlertSnapshot`](hyperverge_control_core::paging::AlertSnapshot).
     pub(super) announced_since: Option<i64>,
     pub(super) evidence: BTreeMap<Uuid, Value>,
     pub(super) public_url: &'a str,
@@ -40,15 +37,10 @@ pub(super) async fn read(
     request: Request<'_>,
     now: i64,
 ) -> Result<Compared, StoreError> {
-    let (mut snapshot, marks) = related(tx, organisation_id, request.incidents).await?;
-    let since =
-        marks.iter().filter_map(|(_, mark)| mark.announced_since).chain(request.announced_since);
+    let (mut snapshot, marks, recipients) =
+        load_alerts(tx, organisation_id, request.incidents, now..now).await?;
+    let since = snapshot.announced_since.into_iter().chain(request.announced_since);
     (snapshot.announced_since, snapshot.evidence) = (since.min(), request.evidence);
-    let recipients = channels::recipients(tx, organisation_id, now).await?;
-    add_facts(tx, organisation_id, &mut snapshot, now).await?;
-    if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
-        add_pauses(tx, organisation_id, &mut snapshot, now).await?;
-    }
     let incidents = snapshot.paging.incidents.values();
     let known: BTreeMap<Uuid, _> =
         incidents.map(|it| (it.id, (it.last_event, it.monitor_id()))).collect();
@@ -63,102 +55,6 @@ pub(super) async fn read(
         changes,
         marks,
     })
-}
-
-/// The incidents with their groups and alerts. Marks are read before what they stand for.
-async fn related(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    mut next: Vec<Uuid>,
-) -> Result<(AlertSnapshot, Vec<StoredMark>), StoreError> {
-    let (mut snapshot, mut found_marks, mut held) =
-        (AlertSnapshot::default(), Vec::new(), BTreeMap::new());
-    while !next.is_empty() {
-        found_marks.extend(marks::of(tx, organisation_id, &next).await?);
-        let mut new = incidents::these(tx, organisation_id, next.clone()).await?;
-        let led = groups::all_led_by(tx, organisation_id, next).await?;
-        if !led.is_empty() {
-            found_marks.extend(
-                marks::of_groups(tx, organisation_id, led.iter().map(|it| it.id).collect()).await?,
-            );
-            new.extend(
-                incidents::in_groups(tx, organisation_id, led.iter().map(|it| it.id).collect())
-                    .await?,
-            );
-        }
-        snapshot.groups.extend(led.into_iter().map(|group| (group.id, group)));
-        let ids: Vec<Uuid> = new.iter().map(|it| it.id).collect();
-        let rows = alerts::members(tx, organisation_id, &ids).await?;
-        let others =
-            new.iter().filter_map(|it| it.group_id).filter(|id| !snapshot.groups.contains_key(id));
-        let others: BTreeSet<Uuid> = others.collect();
-        let mut named: BTreeSet<Uuid> =
-            rows.iter().flat_map(|row| [row.incident_id, row.key.lead]).collect();
-        held.extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
-        snapshot.paging.incidents.extend(new.into_iter().map(|it| (it.id, it)));
-        named.retain(|id| !snapshot.paging.incidents.contains_key(id));
-        if !others.is_empty() {
-            let others = groups::some(tx, organisation_id, others.into_iter().collect()).await?;
-            named.extend(others.iter().map(|group| group.lead_incident_id));
-        }
-        next = named.into_iter().collect();
-    }
-    snapshot.held = held.into_values().collect();
-    Ok((snapshot, found_marks))
-}
-
-async fn add_facts(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    snapshot: &mut AlertSnapshot,
-    now: i64,
-) -> Result<(), StoreError> {
-    let paging = &mut snapshot.paging;
-    let (incidents, ids) = (&paging.incidents, Vec::from_iter(paging.incidents.keys().copied()));
-    snapshot.waiting = intents::waiting_among(tx, organisation_id, ids.clone()).await?;
-    snapshot.outbox = alerts::outbox(tx, organisation_id, ids).await?;
-    let older: Vec<&Incident> = incidents.values().filter(|it| it.lacks_announcement()).collect();
-    if !older.is_empty() {
-        let decided =
-            intents::decided_at(tx, organisation_id, older.iter().map(|it| it.id).collect())
-                .await?;
-        let at = |it: &&Incident| (it.id, decided.get(&it.id).copied().unwrap_or(it.opened_at));
-        snapshot.announced_before = older.iter().map(at).collect();
-    }
-    let open: Vec<&Incident> = incidents.values().filter(|it| it.resolved_at.is_none()).collect();
-    paging.affected = offline::affected(tx, organisation_id, &open).await?;
-    snapshot.returned_at = presence::returned_at(tx, now - RETURN_MS, now).await?;
-    let doubted = open.iter().filter_map(|it| snapshot.returned_at.and(it.monitor_id()));
-    let doubted: Vec<Uuid> = doubted.collect();
-    paging.monitors = load::monitors(tx, organisation_id, incidents, (&doubted, true), now).await?;
-    paging.objectives = objectives::of_incidents(tx, organisation_id, incidents).await?;
-    paging.suppressions = suppressions::active(tx, organisation_id, now).await?;
-    Ok(())
-}
-
-async fn add_pauses(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    snapshot: &mut AlertSnapshot,
-    now: i64,
-) -> Result<(), StoreError> {
-    let open = snapshot
-        .paging
-        .incidents
-        .values()
-        .filter(|it| it.resolved_at.is_none() && it.is_announced());
-    let from = open.clone().map(|it| it.announcement.map_or(it.opened_at, |it| it.at)).min();
-    if let Some(from) = from.filter(|from| *from < now) {
-        let monitors: BTreeSet<Uuid> = open.filter_map(Incident::monitor_id).collect();
-        snapshot.paused = suppressions::covering(
-            tx,
-            organisation_id,
-            monitors.into_iter().collect(),
-            &(from..now),
-        )
-        .await?;
-    }
-    Ok(())
 }
 
 impl Compared {

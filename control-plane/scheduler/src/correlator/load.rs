@@ -4,23 +4,21 @@ use super::covered::covered;
 use super::fleet::LazyFleet;
 use super::{candidates, offline};
 use crate::limits;
-use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     MonitorFacts, PagingSnapshot, ParentFacts, Reception, Waiting, WaitingIntent,
     is_about_certificate,
 };
+use hyperverge_control_services::alerts::{affected, monitor_facts};
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::intents::Waiting as StoredIntent;
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, confirmations, heartbeats, incidents, monitors, objectives, sightings,
-    states, suppressions, upgrades,
+    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, sightings, states,
+    suppressions, upgrades,
 };
-use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use uuid::Uuid;
 
 /// How old a result may be whose address or certificate is used, ms.
@@ -72,7 +70,7 @@ pub(super) async fn load(
         regions_healthy: offline::regions_healthy(tx, organisation_id, &waiting_now, seen, now)
             .await?,
         silent_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
-        affected: offline::affected(tx, organisation_id, &waiting_now).await?,
+        affected: affected(tx, organisation_id, &waiting_now).await?,
         covered: covered(tx, organisation_id, &waiting_now).await?,
         upgraded_at: upgrades::made_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
         parents: parents(tx, organisation_id, named, now).await?,
@@ -145,53 +143,26 @@ async fn open_groups(
     Ok(known.collect())
 }
 
-/// The monitors of these incidents. Verdicts of the `speaking` ones are counted again, because the
-/// stored verdict may rest on results that are too old.
-pub(super) async fn monitors(
+/// The monitors of these incidents. If something waits, they have what groups are formed by.
+async fn monitors(
     tx: &mut Tx,
     organisation_id: Uuid,
     incidents: &BTreeMap<Uuid, Incident>,
     (speaking, nothing_waits): (&[Uuid], bool),
     now: i64,
 ) -> Result<BTreeMap<Uuid, MonitorFacts>, StoreError> {
-    let ids: BTreeSet<Uuid> = incidents.values().filter_map(Incident::monitor_id).collect();
-    let ids: Vec<Uuid> = ids.into_iter().collect();
-    let specs = monitors::newest_specs(tx, organisation_id, ids.clone()).await?;
-    let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
-    let mut verdicts: BTreeMap<Uuid, Verdict> =
-        states.iter().map(|(id, state)| (*id, state.verdict)).collect();
-    let (mut in_doubt, mut revised, mut failed) =
-        (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
-    for monitor in states::watched(tx, organisation_id, speaking).await? {
-        in_doubt.extend(monitor.recent.is_in_doubt().then_some(monitor.monitor_id));
-        revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
-        failed.extend(monitor.failed_at(now).map(|at| (monitor.monitor_id, at)));
-        verdicts.insert(monitor.monitor_id, monitor.present_verdict(now));
-    }
-    let (mut addresses, mut certificates) = (BTreeMap::new(), BTreeMap::new());
+    let mut found = monitor_facts(tx, organisation_id, incidents, speaking, now).await?;
     if !nothing_waits {
-        let since_us = (now - RESULTS_MS).saturating_mul(1_000);
-        addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
-        certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
+        let (ids, since_us) =
+            (found.keys().copied().collect(), (now - RESULTS_MS).saturating_mul(1_000));
+        let mut addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
+        let mut certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
+        for (id, facts) in &mut found {
+            facts.addresses = addresses.remove(id).unwrap_or_default();
+            facts.certificate = certificates.remove(id);
+        }
     }
-    let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
-    let mut outputs =
-        heartbeats::outputs(tx, organisation_id, jobs.map(|(id, _)| *id).collect()).await?;
-    let facts = specs.into_iter().map(|(id, spec)| {
-        let facts = MonitorFacts {
-            spec: Arc::new(spec),
-            verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
-            recovered_at: states.get(&id).and_then(|state| state.recovered_at),
-            revised_at: revised.remove(&id),
-            failed_at: failed.remove(&id),
-            is_in_doubt: in_doubt.contains(&id),
-            addresses: addresses.remove(&id).unwrap_or_default(),
-            certificate: certificates.remove(&id),
-            output: outputs.remove(&id),
-        };
-        (id, facts)
-    });
-    Ok(facts.collect())
+    Ok(found)
 }
 
 /// The fingerprints of certificates, for failures that are about a certificate.

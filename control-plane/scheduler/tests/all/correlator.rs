@@ -238,6 +238,7 @@ pub(crate) async fn silence(scene: &Scene, monitor: &str) -> StoredSuppression {
             id: clock::new_id(),
             kind: SuppressionKind::Silence,
             matchers: Matchers { monitors, ..Matchers::default() },
+            incident_id: None,
             starts_at: now - 1_000,
             ends_at: now + 3_600_000,
             text: "known".to_owned(),

@@ -40,7 +40,7 @@ impl ApiScene {
     }
 }
 
-async fn escalating(store: Store) -> ApiScene {
+pub(super) async fn escalating(store: Store) -> ApiScene {
     let asked = ApiScene::new(store, 3).await;
     for name in ["lead", "boss"] {
         asked.scene.channel(name, false).await;

@@ -18,6 +18,7 @@ mod latency;
 mod liveness;
 mod objectives;
 mod old_history;
+mod on_call;
 mod one_change;
 mod outages;
 mod planner;

@@ -37,6 +37,13 @@ impl ApiScene {
         self.app.post(&format!("/api/v1/{path}"), &self.token, body).await.expect(201).json()
     }
 
+    /// A request without a body, such as `DELETE silences/ID`.
+    pub(crate) async fn call(&self, request: &str, status: u16) -> String {
+        let (method, path) = request.split_once(' ').unwrap();
+        let (method, path) = (method.parse().unwrap(), format!("/api/v1/{path}"));
+        self.app.call(method, &path, &self.token, Value::Null).await.expect(status).text
+    }
+
     pub(crate) async fn explain(&self, incident: Uuid) -> Value {
         self.get(&format!("incidents/{incident}/explain")).await
     }

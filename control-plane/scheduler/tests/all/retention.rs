@@ -57,7 +57,8 @@ async fn suppression_is_kept_as_long_as_what_it_explains() {
             for days in [kept + 1, kept - 1, -1] {
                 let (starts_at, ends_at) = (now - (kept + 10) * DAY_MS, now - days * DAY_MS);
                 let (id, text, matchers) = (clock::new_id(), format!("{days}"), matchers.clone());
-                let suppression = Suppression { id, kind, text, matchers, starts_at, ends_at };
+                let suppression =
+                    Suppression { id, kind, text, matchers, incident_id: None, starts_at, ends_at };
                 let (revision, created_by, created_at) = (1, clock::new_id(), starts_at);
                 let row = StoredSuppression {
                     suppression,

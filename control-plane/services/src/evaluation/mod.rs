@@ -7,7 +7,7 @@
 //! | ingest | results arrived |
 //! | liveness, planner | results or agents are missing |
 //! | correlator | an agent became distrusted, or trusted again |
-//! | API | a monitor ended ([`end()`]) |
+//! | API | a monitor ended ([`end()`]), or a person ends a wait ([`end_wait()`]) |
 //!
 //! Verdict, incident, timeline and pending notification are committed together or not at all.
 
@@ -15,6 +15,7 @@ mod apply;
 mod channels;
 pub mod confirm;
 mod end;
+mod end_wait;
 mod jobs;
 mod large;
 mod load;
@@ -29,6 +30,7 @@ use uuid::Uuid;
 pub use apply::apply;
 pub use channels::{evaluate_channel, report_no_more};
 pub use end::{end, end_all};
+pub use end_wait::end_wait;
 pub use jobs::{LockedJob, add_report, evaluate_jobs, lock_job};
 pub use load::{LoadedMonitor, load};
 pub use summary::EvaluationSummary;

@@ -61,13 +61,16 @@ pub async fn put(
     Ok(())
 }
 
-/// The messages so far of the alerts that these incidents lead.
+/// The messages so far of the alerts that these incidents lead. A reminder that an acknowledgement
+/// has withdrawn does not count, so it is due again if that is undone.
 pub async fn outbox(
     tx: &mut Tx,
     organisation_id: Uuid,
     leads: Vec<Uuid>,
 ) -> Result<BTreeMap<AlertKey, Outbox>, StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, channel_id, MAX(created_at) AS at,
+    let sql = crate::among!(tx, "SELECT incident_id, channel_id,
+            COALESCE(MAX(CASE WHEN kind <> 'reminder' OR state <> 'superseded' OR outcome_unknown
+                OR summary_id IS NOT NULL THEN created_at END), MIN(created_at)) AS at,
             MIN(event_number) AS first_event,
             MAX(CASE WHEN kind = 'resolved' THEN created_at END) AS ended_at,
             MAX(CASE WHEN kind = 'resolved' THEN event_number END) AS end_event,

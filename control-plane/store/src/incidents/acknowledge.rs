@@ -1,10 +1,13 @@
-//! Stores that somebody takes care of an incident.
+//! Stores that somebody takes care of an incident, or no longer does.
 //!
 //! The notification of a group names only its lead. So acknowledging the lead acknowledges the group.
 
 use super::{Incident, insert_event_of, read};
+use crate::alerts::marks;
 use crate::params;
-use crate::{StoreError, Tx, users};
+use crate::{StoreError, Tx};
+use hyperverge_control_core::incident::EventKind;
+use hyperverge_control_core::paging::Mark;
 use uuid::Uuid;
 
 /// The open members of the group that the incident `$2` leads, if people were notified of them.
@@ -27,6 +30,16 @@ pub struct Acknowledger<'a> {
     pub name: Option<&'a str>,
 }
 
+/// The name of a person or a token in a timeline.
+pub async fn describe(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<String, StoreError> {
+    const SQL: &str = "SELECT COALESCE(
+        (SELECT email FROM users WHERE organisation_id = $1 AND id = $2),
+        (SELECT 'token ' || name FROM api_tokens WHERE organisation_id = $1 AND id = $2),
+        'somebody') AS name";
+    let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
+    row.map_or_else(|| Ok(String::new()), |row| row.get("name"))
+}
+
 /// Stores that `user_id` takes care of an incident. Returns false if it is resolved, already
 /// acknowledged, or does not exist.
 pub async fn acknowledge(
@@ -36,8 +49,7 @@ pub async fn acknowledge(
     user_id: Uuid,
     now: i64,
 ) -> Result<bool, StoreError> {
-    let user = users::get(tx, organisation_id, user_id).await?;
-    let description = user.map_or_else(|| "somebody".to_owned(), |user| user.email);
+    let description = describe(tx, organisation_id, user_id).await?;
     let by = Acknowledger { id: user_id, description: &description, name: None };
     acknowledge_as(tx, organisation_id, id, by, now).await
 }
@@ -76,6 +88,36 @@ pub async fn acknowledge_as(
     }
     tx.execute(REMINDERS, params![organisation_id, id, now]).await?;
     Ok(!rows.is_empty())
+}
+
+/// Undoes the acknowledgement of an incident, and of the group that it leads. The next comparison
+/// sends the steps and reminders that are due. Returns false if nothing was acknowledged.
+pub async fn unacknowledge(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: Uuid,
+    user_id: Uuid,
+    now: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = concat!(
+        "UPDATE incidents SET state = 'open', acknowledged_at = NULL, acknowledged_by = NULL,
+            acknowledged_as = NULL, last_event = last_event + 1
+        WHERE organisation_id = $1 AND resolved_at IS NULL AND state = 'acknowledged'
+            AND (id = $2 OR (",
+        members!(),
+        ")) RETURNING id"
+    );
+    let ids: Vec<Uuid> =
+        tx.fetch_as(SQL, params![organisation_id, id], |row| row.get("id")).await?;
+    let by = describe(tx, organisation_id, user_id).await?;
+    let summary = format!("{by} undid the acknowledgement");
+    for id in &ids {
+        let event = (EventKind::Unacknowledged.as_str(), summary.as_str());
+        insert_event_of(tx, organisation_id, *id, user_id, event, now).await?;
+    }
+    let mark = |id: &Uuid| Mark { incident_id: *id, due_at: 0, announced_since: None };
+    marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(mark))).await?;
+    Ok(!ids.is_empty())
 }
 
 /// An open member of the group that `lead` leads, if possible one that nobody has acknowledged.

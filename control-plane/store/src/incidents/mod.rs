@@ -20,7 +20,9 @@ use hyperverge_control_core::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-pub use acknowledge::{Acknowledger, acknowledge, acknowledge_as, open_member};
+pub use acknowledge::{
+    Acknowledger, acknowledge, acknowledge_as, describe, open_member, unacknowledge,
+};
 pub use announce::{announce, keep_warnings, lock, regrade};
 pub use change::{EventKey, NewChange, Subject, follow, record_all, record_one};
 pub use failing::{influential, open_and_failing, open_of_monitors, outages_of};

@@ -117,6 +117,13 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     let shown = shell.tell(&["monitors", "show", "checkout"]).await?;
     ensure!(shown.starts_with("checkout is down since "), "{shown}");
     shell.tell(&["incidents", "ack", "checkout"]).await?;
+    ensure!(shell.json(&["incidents", "unack", "checkout"]).await?["state"] == "open");
+    shell.tell(&["incidents", "silence", "checkout", "--for", "2h"]).await?;
+    ensure!(shell.tell(&["incidents", "next", "checkout"]).await?.contains("Suppressed until"));
+    ensure!(shell.json(&["incidents", "unsilence", "checkout"]).await?["suppression"].is_null());
+    shell.fails(&["incidents", "unsilence", "checkout"], 1, &["is not silenced"]).await?;
+    shell.fails(&["incidents", "resolve", "checkout"], 5, &["is not flapping"]).await?;
+    shell.tell(&["incidents", "ack", "checkout"]).await?;
     shell.tell(&["incidents", "comment", "checkout", "the disk is full"]).await?;
     let show = shell.json(&["incidents", "show", id]).await?;
     ensure!(show["state"] == "acknowledged", "{show}");

@@ -169,7 +169,7 @@ pub(crate) fn suppression(
     let starts_at = EPOCH_MS + ms(entry.at);
     let ends_at = starts_at + ms(entry.lasts);
     let (text, matchers) = (entry.name.clone(), entry.matchers.clone());
-    Suppression { id, kind, text, matchers, starts_at, ends_at }
+    Suppression { id, kind, text, matchers, incident_id: None, starts_at, ends_at }
 }
 
 fn cast(monitor: &Monitor, regions: &[CastRegion], id: Uuid) -> CastMonitor {

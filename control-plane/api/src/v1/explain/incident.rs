@@ -15,6 +15,7 @@ use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
     HeadlineInput, NoticeStands, Stored, asked, decided_again, incident_headline,
 };
+use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::confirmations::{self, Confirmation};
@@ -84,7 +85,8 @@ pub(super) async fn explain(
 
 fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
     let replayed = decided_again(&stored(&event, incident));
-    let vote = evaluation(&event);
+    let input = asked(&event.evidence);
+    let waits = input.as_ref().filter(|_| event.kind == EventKind::Delayed.as_str());
     let reasons = event.evidence.get("reasons").cloned();
     types::ExplainedDecision {
         number: event.number,
@@ -94,7 +96,8 @@ fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
         reasons: reasons
             .and_then(|reasons| serde_json::from_value(reasons).ok())
             .unwrap_or_default(),
-        vote: vote.as_ref().map(views::vote_count),
+        vote: input.as_ref().map(|input| views::vote_count(&input.evaluation)),
+        flapping_until: waits.map(|it| Timestamp(event.at.saturating_add(it.flap.settle_ms))),
         replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.with },
         input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
     }

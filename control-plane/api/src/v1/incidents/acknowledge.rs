@@ -1,4 +1,4 @@
-//! `POST /incidents/{id}/acknowledge`.
+//! `POST` and `DELETE /incidents/{id}/acknowledge`.
 
 use super::view;
 use crate::caller::Editor;
@@ -8,10 +8,12 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::incident::IncidentState;
-use hyperverge_control_store::{audit, incidents};
+use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::{Tx, audit};
+use uuid::Uuid;
 
 /// Acknowledges an incident, which shows others that you take care of it. Reminders and
-/// escalation stop. The first acknowledgement stays. Acknowledging the incident that a group's
+/// escalation stop. The first acknowledgement stays until it is undone. Acknowledging the incident that a group's
 /// notification names acknowledges the whole group. Otherwise a resolved incident cannot be
 /// acknowledged.
 #[utoipa::path(post, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "acknowledge_incident",
@@ -26,17 +28,47 @@ pub(super) async fn acknowledge(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     incidents::acknowledge(&mut tx, organisation, id, caller.user, now).await?;
-    let incident = incidents::get(&mut tx, organisation, id)
-        .await?
-        .ok_or_else(|| Problem::not_found("incident"))?;
-    if incident.state == IncidentState::Resolved
-        && incidents::open_member(&mut tx, organisation, id).await?.is_none()
-    {
-        return Err(Problem::conflict("the incident is resolved"));
-    }
+    let incident = unresolved(&mut tx, organisation, id).await?;
     let about = ("incident", id, incident.subject_name.as_str());
     audit::note(&mut tx, &caller, "acknowledged", about).await?;
     let view = view(&mut tx, organisation, incident).await?;
     tx.commit().await?;
     Ok(Json(view))
+}
+
+/// Undoes the acknowledgement of an incident, and of the group that it leads. Reminders and escalation
+/// go on, and steps that became due meanwhile are taken at once.
+#[utoipa::path(delete, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "unacknowledge_incident",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
+pub(super) async fn unacknowledge(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Json<types::Incident>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let is_changed = incidents::unacknowledge(&mut tx, organisation, id, caller.user, now).await?;
+    let incident = unresolved(&mut tx, organisation, id).await?;
+    if is_changed {
+        let about = ("incident", id, incident.subject_name.as_str());
+        audit::note(&mut tx, &caller, "unacknowledged", about).await?;
+    }
+    let view = view(&mut tx, organisation, incident).await?;
+    tx.commit().await?;
+    Ok(Json(view))
+}
+
+/// The incident, if it or a member of the group that it leads is open.
+async fn unresolved(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Incident, Problem> {
+    let incident = incidents::get(tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("incident"))?;
+    if incident.state == IncidentState::Resolved
+        && incidents::open_member(tx, organisation, id).await?.is_none()
+    {
+        return Err(Problem::conflict("the incident is resolved"));
+    }
+    Ok(incident)
 }

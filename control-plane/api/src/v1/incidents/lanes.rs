@@ -120,12 +120,14 @@ async fn marks(
     let first = |is: &dyn Fn(&Event) -> bool| events.iter().find(|event| is(event));
     let of_kind = |kind: EventKind| first(&|event| event.kind == kind.as_str());
     let quorum = first(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
+    // Earlier acknowledgements were undone.
+    let acknowledged = events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
     let mark = |kind, event: Option<&Event>| {
         event.map(|event| MarkView { at: Timestamp(event.at), kind, event: event.number })
     };
     let mut marks: Vec<MarkView> = [
         mark("quorum", quorum),
-        mark("acknowledged", of_kind(EventKind::Acknowledged)),
+        mark("acknowledged", acknowledged.filter(|_| incident.acknowledged_at.is_some())),
         mark("resolved", of_kind(EventKind::Resolved)),
     ]
     .into_iter()

@@ -3,6 +3,8 @@
 mod acknowledge;
 mod comments;
 mod evidence;
+mod flapping;
+mod follow_ups;
 mod get;
 mod lanes;
 mod list;
@@ -31,7 +33,9 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(timeline::timeline))
         .routes(routes!(lanes::lanes))
         .routes(routes!(evidence::evidence))
-        .routes(routes!(acknowledge::acknowledge))
+        .routes(routes!(acknowledge::acknowledge, acknowledge::unacknowledge))
+        .routes(routes!(follow_ups::follow_ups))
+        .routes(routes!(flapping::resolve))
         .routes(routes!(comments::comments, comments::comment))
         .routes(routes!(post_mortem::post_mortem))
 }
@@ -68,13 +72,15 @@ async fn views(
     };
     let receptions =
         alerts::receptions(tx, organisation, incidents.iter().map(|it| it.id).collect()).await?;
+    let mut flapping = flapping::of(tx, organisation, &incidents).await?;
     let view = |incident: Incident| {
         let mut of_channels = receptions.get(&incident.id).into_iter().flat_map(|it| it.values());
         let notified =
             incident.lacks_announcement() || of_channels.any(|it| *it == Reception::Accepted);
         let of_it = |group: &&StoredGroup| Some(group.id) == incident.group_id;
         let group = groups.iter().find(of_it).cloned().map(group_reference);
-        incident_view(incident, &people, group, notified)
+        let flapping = flapping.remove(&incident.id);
+        types::Incident { flapping, ..incident_view(incident, &people, group, notified) }
     };
     Ok(incidents.into_iter().map(view).collect())
 }
@@ -117,6 +123,7 @@ fn incident_view(
         group,
         paged: incident.paged && notified,
         notified,
+        flapping: None,
         paths: Vec::new(),
     }
 }

@@ -5,7 +5,7 @@ mod replace;
 
 pub(super) use applied::MaintenanceWindows;
 
-use super::suppressions::{self, Change, New, Schedule, SuppressionView, SuppressionsQuery};
+use super::suppressions::{self, Change, Extras, New, SuppressionView, SuppressionsQuery};
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
@@ -32,8 +32,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 impl SuppressionView for types::MaintenanceWindow {
     const KIND: SuppressionKind = SuppressionKind::Maintenance;
 
-    fn new(name: String, shared: types::Suppression, schedule: Schedule) -> Self {
-        let Schedule { repeats, next_starts_at } = schedule;
+    fn new(name: String, shared: types::Suppression, extras: Extras) -> Self {
+        let Extras { repeats, next_starts_at, .. } = extras;
         Self { name, shared, repeats: repeats.map(Into::into), next_starts_at }
     }
 
@@ -67,6 +67,7 @@ impl From<types::NewMaintenanceWindow> for New {
         Self {
             text: new.name,
             matchers: new.matchers,
+            incident_id: None,
             starts_at: new.starts_at,
             ends_at: new.ends_at,
             repeats: new.repeats,
@@ -79,6 +80,7 @@ impl From<MaintenanceWindowChange> for Change {
         Self {
             text: change.name,
             matchers: change.matchers,
+            incident_id: None,
             is_from_file: false,
             starts_at: change.starts_at,
             ends_at: change.ends_at,

@@ -1,8 +1,9 @@
 //! `POST /routes/test`.
 
 use crate::caller::Viewer;
+use crate::from_stored::FromStored;
 use crate::input::JsonBody;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
@@ -12,7 +13,7 @@ use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::check_labels;
 use hyperverge_control_core::notification::has_labels;
 use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
-use hyperverge_control_core::notification::suppression::{ActiveSuppression, matching_suppression};
+use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::{Tx, channels, monitors, routes, suppressions};
 use hyperverge_protocol::json::Draft;
@@ -78,7 +79,7 @@ pub(super) async fn test(
         told: told.into(),
         channels,
         why,
-        hold: matching_suppression(&suppressions, &facts, now).map(suppression),
+        hold: matching_suppression(&suppressions, &facts, now).map(FromStored::from_stored),
         routes: routes.into_iter().map(|route| judge(route, &facts, now)).collect(),
     }))
 }
@@ -132,14 +133,5 @@ fn judge(route: Route, facts: &Facts, now: i64) -> types::RouteOutcome {
         reasons,
         channels: route.channels,
         escalate: route.escalate.into(),
-    }
-}
-
-fn suppression(hold: ActiveSuppression) -> types::ActiveSuppression {
-    types::ActiveSuppression {
-        kind: hold.kind.as_str().to_owned(),
-        id: hold.id,
-        name: hold.name,
-        until: Timestamp(hold.until),
     }
 }

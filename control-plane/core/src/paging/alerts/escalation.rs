@@ -1,7 +1,7 @@
 //! Escalates and repeats incidents that nobody acknowledges.
 //!
 //! A step is done when its channel has a message from the step's time or later. The clock of the
-//! steps stands still while a silence or a maintenance window covers the monitor.
+//! steps stands still while a silence or a maintenance window covers the incident.
 
 use super::held::Held;
 use super::wanted::{Audibility, UNSTEADY_MS};
@@ -9,6 +9,7 @@ use super::{AlertKey, Comparison};
 use crate::incident::{Incident, IncidentState};
 use crate::notification::NoticeFollowUp;
 use crate::notification::route::{Route, matching};
+use crate::uptime::joined;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use uuid::Uuid;
@@ -48,12 +49,12 @@ impl<'a> Comparison<'a> {
     ) {
         let (snapshot, recipients) = (self.snapshot, self.recipients);
         let Some(first) = matched.iter().min_by_key(|it| announced_at(it)) else { return };
-        let paused = first.monitor_id().and_then(|id| snapshot.paused.get(&id));
-        let (from, paused) =
-            (announced_at(first).max(since), paused.map_or(&[][..], Vec::as_slice));
+        let ids = first.monitor_id().into_iter().chain([first.id, snapshot.lead_of(first)]);
+        let paused = ids.filter_map(|id| snapshot.paused.get(&id)).flatten();
+        let (from, paused) = (announced_at(first).max(since), joined(paused.cloned().collect()));
         // If several steps are due after an absence, a channel gets the last one.
         for (index, step) in route.escalate.iter().enumerate() {
-            let due_at = after_pauses(from, step.after_ms(), paused);
+            let due_at = after_pauses(from, step.after_ms(), &paused);
             if due_at > self.now {
                 self.compare_at(first, due_at);
                 continue;

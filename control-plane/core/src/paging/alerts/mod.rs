@@ -7,6 +7,7 @@
 //! | `escalation.rs` | the steps of routes and the reminders that are due |
 //! | `difference.rs` | the message that one alert needs, if any |
 //! | `wording.rs` | that message, from the present facts |
+//! | `forecast.rs` | the next step and the next reminder, from comparisons at later times |
 //! | `old_rows.rs` | what a channel holds from an older version |
 //!
 //! A channel holds an incident in one alert until that ends. The alert has the id of the incident, or of its
@@ -16,6 +17,7 @@
 
 mod difference;
 mod escalation;
+mod forecast;
 mod held;
 mod old_rows;
 mod wanted;
@@ -31,6 +33,7 @@ use std::ops::Range;
 use uuid::Uuid;
 
 pub use escalation::RETURN_MS;
+pub use forecast::{FORECAST_MS, FollowUp, Forecast, forecast};
 pub use held::{AlertKey, HeldMember, Level, Mark, Outbox};
 
 /// Some incidents, with all others that share a group or an alert with them.
@@ -48,12 +51,14 @@ pub struct AlertSnapshot {
     pub announced_since: Option<i64>,
     /// When an older version announced these incidents.
     pub announced_before: BTreeMap<Uuid, i64>,
-    /// When silences and maintenance windows covered each monitor, in order.
+    /// When silences and maintenance windows covered each monitor, or an incident that they name.
     pub paused: BTreeMap<Uuid, Vec<Range<i64>>>,
     /// When the control plane returned from an absence, within the last [`RETURN_MS`].
     pub returned_at: Option<i64>,
     /// See [`PagingChanges::evidence`](super::PagingChanges).
     pub evidence: BTreeMap<Uuid, Value>,
+    /// No verdict will change, so no comparison is due to look for that. A forecast assumes this.
+    pub is_frozen: bool,
 }
 
 /// The changes to write in one transaction.

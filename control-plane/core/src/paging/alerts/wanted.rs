@@ -4,7 +4,7 @@ use super::held::Held;
 use super::{AlertKey, AlertSnapshot, Comparison, HeldMember, Level, Regrade};
 use crate::correlation::{Scope, Verdict};
 use crate::incident::{Finding, Incident, IncidentState, Track, with_cause};
-use crate::notification::suppression::matching_suppression;
+use crate::notification::suppression::{ActiveSuppression, incident_suppression};
 use uuid::Uuid;
 
 /// How soon an incident is compared again that no intent will mark: it flaps or narrows, ms.
@@ -25,26 +25,29 @@ impl AlertSnapshot {
             && !self.announced_before.contains_key(&incident.id)
     }
 
+    pub(super) fn suppression(&self, incident: &Incident, now: i64) -> Option<ActiveSuppression> {
+        let (paging, ids) = (&self.paging, [incident.id, self.lead_of(incident)]);
+        incident_suppression(&paging.suppressions, &paging.facts(incident), &ids, now)
+    }
+
     pub(super) fn audibility(&self, incident: &Incident, now: i64) -> Audibility {
         let is_settled = incident.resolved_at.is_none() && !self.waiting.contains(&incident.id);
         let Some(announcement) = incident.announcement.filter(|_| is_settled) else {
             return Audibility::Quiet(None);
         };
-        let paging = &self.paging;
-        if let Some(found) =
-            matching_suppression(&paging.suppressions, &paging.facts(incident), now)
-        {
+        if let Some(found) = self.suppression(incident, now) {
             return Audibility::Quiet(Some(found.until));
         }
-        let Some(monitor) = paging.monitor(incident) else { return Audibility::Audible };
+        let Some(monitor) = self.paging.monitor(incident) else { return Audibility::Audible };
+        let again_at = (!self.is_frozen).then_some(now + UNSTEADY_MS);
         if incident.finding() != announcement.finding {
-            return Audibility::Quiet(incident.paged.then_some(now + UNSTEADY_MS));
+            return Audibility::Quiet(again_at.filter(|_| incident.paged));
         }
         let goes_on = self.is_new(incident)
             || incident.track == Track::Certificate
             || monitor.verdict == incident.verdict
             || (incident.verdict, monitor.verdict) == (Verdict::Down, Verdict::Unknown);
-        if goes_on { Audibility::Audible } else { Audibility::Quiet(Some(now + UNSTEADY_MS)) }
+        if goes_on { Audibility::Audible } else { Audibility::Quiet(again_at) }
     }
 }
 

@@ -1,0 +1,67 @@
+//! `hyperverge incidents silence` and `unsilence`.
+
+use super::named::Named;
+use super::{One, follow_ups};
+use crate::session::Output;
+use crate::{clock, print};
+use anyhow::{Result, bail};
+use hyperverge_api_types::{Incident, IncidentFollowUps, Matchers, NewSilence, Silence, Timestamp};
+use hyperverge_protocol::duration::Span;
+
+/// The silence, and its incident.
+#[derive(Debug, clap::Args)]
+pub struct Options {
+    #[command(flatten)]
+    incident: Named,
+    /// How long it lasts, such as 30m or 2h.
+    #[arg(long = "for", value_name = "TIME", default_value = "1h")]
+    duration: Span,
+    /// The reason, which others see.
+    #[arg(long, value_name = "TEXT")]
+    comment: Option<String>,
+    #[command(flatten)]
+    output: Output,
+}
+
+pub(super) async fn run(options: Options) -> Result<()> {
+    let (client, path) = options.incident.find().await?;
+    let incident: Incident = client.get(&path).await?;
+    let new = NewSilence {
+        comment: options
+            .comment
+            .unwrap_or_else(|| format!("Incident of {}", incident.subject.name)),
+        matchers: Matchers::default(),
+        incident_id: Some(incident.id),
+        starts_at: None,
+        ends_at: Timestamp(clock::now().0.saturating_add_unsigned(options.duration.as_millis())),
+    };
+    options.output.print(&client.post("silences", &new).await?, |Silence { shared, .. }| {
+        print::line(&format!("{} until {}", shared.id, shared.ends_at));
+    })
+}
+
+/// Ends only a silence that is about this incident or its monitor alone.
+pub(super) async fn end(one: One) -> Result<()> {
+    let (client, path) = one.incident.find().await?;
+    let (incident, next): (Incident, _) = (client.get(&path).await?, format!("{path}/follow-ups"));
+    let Some(found) = client.get::<IncidentFollowUps>(&next).await?.suppression else {
+        bail!("the incident is not silenced");
+    };
+    let id = found.id;
+    if found.kind != "silence" {
+        bail!("a maintenance window covers it; end that with `hyperverge maintenance end {id}`");
+    }
+    let silence: Silence = client.get(&format!("silences/{id}")).await?;
+    let matchers = serde_json::to_value(&silence.shared.matchers)?;
+    let is_own = match silence.incident_id {
+        Some(named) => named == incident.id,
+        None => matchers["monitors"] == serde_json::json!([incident.subject.name]),
+    };
+    if !is_own {
+        bail!(
+            "its silence covers more than this incident; end it with `hyperverge silences end {id}`"
+        );
+    }
+    client.delete(&format!("silences/{id}")).await?;
+    one.output.print(&client.get(&next).await?, follow_ups::show)
+}

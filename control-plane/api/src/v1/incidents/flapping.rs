@@ -1,0 +1,72 @@
+//! The wait of a flapping incident, and `POST /incidents/{id}/resolve`, which ends it.
+
+use super::view;
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_services::evaluation;
+use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::{StoreError, Tx, audit, monitors, states};
+use hyperverge_protocol::monitor::Flap;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Resolves a flapping incident now, without waiting for the monitor's `settle`. Checks must show
+/// that the monitor has recovered. The incident ends at that recovery, and its channels are notified.
+#[utoipa::path(post, path = "/incidents/{id}/resolve", tag = "incidents", operation_id = "resolve_flapping_incident",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = types::Incident),
+        (status = 409, description = "The incident is resolved or not flapping, or the monitor is not up")))]
+pub(super) async fn resolve(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Json<types::Incident>, Problem> {
+    let (organisation, unknown) = (caller.organisation, || Problem::not_found("incident"));
+    let mut tx = api.shared.store.begin().await?;
+    let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(unknown)?;
+    if incident.resolved_at.is_some() {
+        return Err(Problem::conflict("the incident is resolved"));
+    }
+    let by = incidents::describe(&mut tx, organisation, caller.user).await?;
+    let wait = api.shared.settings().correlator.group_wait_ms();
+    let summary = evaluation::end_wait(&mut tx, organisation, &incident, &by, wait).await?;
+    let summary = summary.map_err(|refusal| Problem::conflict(refusal.to_string()))?;
+    audit::note(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name)).await?;
+    let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(unknown)?;
+    let view = view(&mut tx, organisation, incident).await?;
+    tx.commit().await?;
+    summary.count(&api.shared.metrics);
+    api.shared.wake.correlator.notify_one();
+    Ok(Json(view))
+}
+
+/// The waits of those incidents that flap, by incident.
+pub(super) async fn of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incidents: &[Incident],
+) -> Result<BTreeMap<Uuid, types::Flapping>, StoreError> {
+    let flapping = incidents.iter().filter(|it| it.flaps && it.resolved_at.is_none());
+    let ids: Vec<Uuid> = flapping.clone().filter_map(Incident::monitor_id).collect();
+    if ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let open = incidents::open_of_monitors(tx, organisation, &ids).await?;
+    let states = states::verdicts(tx, organisation, ids.clone()).await?;
+    let specs = monitors::newest_specs(tx, organisation, ids).await?;
+    let wait = |incident: &Incident| {
+        let monitor_id = incident.monitor_id()?;
+        let Flap { changes, within, settle } = specs.get(&monitor_id)?.policy.flap;
+        let resolves_at = states.get(&monitor_id)?.settle_until.map(Timestamp);
+        // A warning rests while an outage of its monitor is open.
+        let rests =
+            open.iter().any(|it| it.subject_id == incident.subject_id && it.track > incident.track);
+        (!rests && (changes > 0 || resolves_at.is_some()))
+            .then_some((incident.id, types::Flapping { changes, within, settle, resolves_at }))
+    };
+    Ok(flapping.filter_map(wait).collect())
+}

@@ -1,0 +1,65 @@
+//! `GET /incidents/{id}/follow-ups`.
+
+use crate::caller::Viewer;
+use crate::from_stored::FromStored;
+use crate::input::Id;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::notification::suppression::ActiveSuppression;
+use hyperverge_control_core::paging::{FORECAST_MS, FollowUp, RecipientResolver, forecast};
+use hyperverge_control_services::alerts::load_alerts;
+
+/// Returns the next escalation and the next reminder of an incident, and what suppresses it. The
+/// incident that a group's notification names stands for the whole group.
+#[utoipa::path(get, path = "/incidents/{id}/follow-ups", tag = "incidents", operation_id = "get_incident_follow_ups",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = types::IncidentFollowUps)))]
+pub(super) async fn follow_ups(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<types::IncidentFollowUps>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let (snapshot, _, recipients) =
+        load_alerts(&mut tx, caller.organisation, vec![id], now..now + FORECAST_MS).await?;
+    drop(tx);
+    if !snapshot.paging.incidents.contains_key(&id) {
+        return Err(Problem::not_found("incident"));
+    }
+    // A group can have thousands of members.
+    let answer = tokio::task::spawn_blocking(move || {
+        let found = forecast(snapshot, &recipients, id, now);
+        types::IncidentFollowUps {
+            unacknowledged: found.unacknowledged,
+            acknowledged: found.acknowledged,
+            suppression: found.suppression.map(FromStored::from_stored),
+            escalation: found.escalation.map(|it| view(it, &recipients)),
+            reminder: found.reminder.map(|it| view(it, &recipients)),
+        }
+    });
+    answer.await.map(Json).map_err(Problem::internal)
+}
+
+fn view(follow_up: FollowUp, recipients: &RecipientResolver) -> types::FollowUp {
+    let FollowUp { at, channels, route, step } = follow_up;
+    let mut channels: Vec<_> =
+        channels.iter().filter_map(|id| recipients.channels.get(id)).collect();
+    channels.sort_by_key(|channel| &channel.name);
+    let disabled = channels.iter().filter(|channel| channel.is_disabled);
+    types::FollowUp {
+        at: Timestamp(at),
+        channels: channels.iter().map(|channel| channel.name.clone()).collect(),
+        disabled_channels: disabled.map(|channel| channel.name.clone()).collect(),
+        route,
+        step,
+    }
+}
+
+impl FromStored<ActiveSuppression> for types::ActiveSuppression {
+    fn from_stored(ActiveSuppression { until, kind, id, name }: ActiveSuppression) -> Self {
+        Self { kind: kind.as_str().to_owned(), id, name, until: Timestamp(until) }
+    }
+}

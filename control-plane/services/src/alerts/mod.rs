@@ -1,0 +1,130 @@
+//! Reads what a comparison of alerts depends on, for the correlator and for a forecast.
+
+mod subjects;
+
+use futures_util::future::BoxFuture;
+use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::paging::{AlertSnapshot, RETURN_MS, RecipientResolver};
+use hyperverge_control_store::alerts::marks::{self, StoredMark};
+use hyperverge_control_store::{
+    StoreError, Tx, alerts, channels, groups, incidents, intents, objectives, presence,
+    suppressions,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use uuid::Uuid;
+
+pub use subjects::{affected, monitor_facts};
+
+/// The snapshot, the marks that a comparison of it answers, and the channels and routes.
+pub type LoadedAlerts = (AlertSnapshot, Vec<StoredMark>, RecipientResolver);
+
+/// Reads these incidents, and all others that share a group or an alert with them. `times` begins now,
+/// and ends with the last comparison.
+pub fn load_alerts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: Vec<Uuid>,
+    times: Range<i64>,
+) -> BoxFuture<'_, Result<LoadedAlerts, StoreError>> {
+    Box::pin(async move {
+        let (mut snapshot, marks) = related(tx, organisation_id, incidents).await?;
+        snapshot.announced_since = marks.iter().filter_map(|(_, it)| it.announced_since).min();
+        let recipients = channels::recipients(tx, organisation_id, times.start).await?;
+        add_facts(tx, organisation_id, &mut snapshot, times.start).await?;
+        let all = times.start..times.end + 1;
+        snapshot.paging.suppressions = suppressions::within(tx, organisation_id, &all).await?;
+        if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
+            add_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
+        }
+        Ok((snapshot, marks, recipients))
+    })
+}
+
+/// The incidents with their groups and alerts. Marks are read before what they stand for.
+async fn related(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    mut next: Vec<Uuid>,
+) -> Result<(AlertSnapshot, Vec<StoredMark>), StoreError> {
+    let (mut snapshot, mut found_marks, mut held) =
+        (AlertSnapshot::default(), Vec::new(), BTreeMap::new());
+    while !next.is_empty() {
+        found_marks.extend(marks::of(tx, organisation_id, &next).await?);
+        let mut new = incidents::these(tx, organisation_id, next.clone()).await?;
+        let led = groups::all_led_by(tx, organisation_id, next).await?;
+        if !led.is_empty() {
+            found_marks.extend(
+                marks::of_groups(tx, organisation_id, led.iter().map(|it| it.id).collect()).await?,
+            );
+            new.extend(
+                incidents::in_groups(tx, organisation_id, led.iter().map(|it| it.id).collect())
+                    .await?,
+            );
+        }
+        snapshot.groups.extend(led.into_iter().map(|group| (group.id, group)));
+        let ids: Vec<Uuid> = new.iter().map(|it| it.id).collect();
+        let rows = alerts::members(tx, organisation_id, &ids).await?;
+        let others =
+            new.iter().filter_map(|it| it.group_id).filter(|id| !snapshot.groups.contains_key(id));
+        let others: BTreeSet<Uuid> = others.collect();
+        let mut named: BTreeSet<Uuid> =
+            rows.iter().flat_map(|row| [row.incident_id, row.key.lead]).collect();
+        held.extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
+        snapshot.paging.incidents.extend(new.into_iter().map(|it| (it.id, it)));
+        named.retain(|id| !snapshot.paging.incidents.contains_key(id));
+        if !others.is_empty() {
+            let others = groups::some(tx, organisation_id, others.into_iter().collect()).await?;
+            named.extend(others.iter().map(|group| group.lead_incident_id));
+        }
+        next = named.into_iter().collect();
+    }
+    snapshot.held = held.into_values().collect();
+    Ok((snapshot, found_marks))
+}
+
+async fn add_facts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    snapshot: &mut AlertSnapshot,
+    now: i64,
+) -> Result<(), StoreError> {
+    let paging = &mut snapshot.paging;
+    let (incidents, ids) = (&paging.incidents, Vec::from_iter(paging.incidents.keys().copied()));
+    snapshot.waiting = intents::waiting_among(tx, organisation_id, ids.clone()).await?;
+    snapshot.outbox = alerts::outbox(tx, organisation_id, ids).await?;
+    let older: Vec<&Incident> = incidents.values().filter(|it| it.lacks_announcement()).collect();
+    if !older.is_empty() {
+        let decided =
+            intents::decided_at(tx, organisation_id, older.iter().map(|it| it.id).collect())
+                .await?;
+        let at = |it: &&Incident| (it.id, decided.get(&it.id).copied().unwrap_or(it.opened_at));
+        snapshot.announced_before = older.iter().map(at).collect();
+    }
+    let open: Vec<&Incident> = incidents.values().filter(|it| it.resolved_at.is_none()).collect();
+    paging.affected = affected(tx, organisation_id, &open).await?;
+    snapshot.returned_at = presence::returned_at(tx, now - RETURN_MS, now).await?;
+    let doubted = open.iter().filter_map(|it| snapshot.returned_at.and(it.monitor_id()));
+    let doubted: Vec<Uuid> = doubted.collect();
+    paging.monitors = monitor_facts(tx, organisation_id, incidents, &doubted, now).await?;
+    paging.objectives = objectives::of_incidents(tx, organisation_id, incidents).await?;
+    Ok(())
+}
+
+async fn add_pauses(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    snapshot: &mut AlertSnapshot,
+    until: i64,
+) -> Result<(), StoreError> {
+    let open = snapshot.paging.incidents.values();
+    let open = open.filter(|it| it.resolved_at.is_none() && it.is_announced());
+    let from = open.clone().map(|it| it.announcement.map_or(it.opened_at, |it| it.at)).min();
+    if let Some(range) = from.map(|from| from..until).filter(|range| !range.is_empty()) {
+        let monitors: BTreeSet<Uuid> = open.filter_map(Incident::monitor_id).collect();
+        let monitors = monitors.into_iter().collect();
+        snapshot.paused = suppressions::covering(tx, organisation_id, monitors, &range).await?;
+        snapshot.paused.extend(suppressions::of_incidents(tx, organisation_id, &range).await?);
+    }
+    Ok(())
+}

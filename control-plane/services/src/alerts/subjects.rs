@@ -1,0 +1,94 @@
+//! Reads what notifications depend on and say about the subjects of incidents.
+
+use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::incident::fleet::is_absence;
+use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::{StoreError, Tx, assignments, heartbeats, monitors, states};
+use hyperverge_protocol::monitor::Kind;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use uuid::Uuid;
+
+/// The monitors of these incidents. Verdicts of the `speaking` ones are counted again, because the
+/// stored verdict may rest on results that are too old.
+pub async fn monitor_facts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: &BTreeMap<Uuid, Incident>,
+    speaking: &[Uuid],
+    now: i64,
+) -> Result<BTreeMap<Uuid, MonitorFacts>, StoreError> {
+    let ids: BTreeSet<Uuid> = incidents.values().filter_map(Incident::monitor_id).collect();
+    let ids: Vec<Uuid> = ids.into_iter().collect();
+    let specs = monitors::newest_specs(tx, organisation_id, ids.clone()).await?;
+    let states = states::verdicts(tx, organisation_id, ids).await?;
+    let mut verdicts: BTreeMap<Uuid, Verdict> =
+        states.iter().map(|(id, state)| (*id, state.verdict)).collect();
+    let (mut in_doubt, mut revised, mut failed) =
+        (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
+    for monitor in states::watched(tx, organisation_id, speaking).await? {
+        in_doubt.extend(monitor.recent.is_in_doubt().then_some(monitor.monitor_id));
+        revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
+        failed.extend(monitor.failed_at(now).map(|at| (monitor.monitor_id, at)));
+        verdicts.insert(monitor.monitor_id, monitor.present_verdict(now));
+    }
+    let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
+    let mut outputs =
+        heartbeats::outputs(tx, organisation_id, jobs.map(|(id, _)| *id).collect()).await?;
+    let facts = specs.into_iter().map(|(id, spec)| {
+        let facts = MonitorFacts {
+            spec: Arc::new(spec),
+            verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
+            recovered_at: states.get(&id).and_then(|state| state.recovered_at),
+            revised_at: revised.remove(&id),
+            failed_at: failed.remove(&id),
+            is_in_doubt: in_doubt.contains(&id),
+            addresses: Default::default(),
+            certificate: None,
+            output: outputs.remove(&id),
+        };
+        (id, facts)
+    });
+    Ok(facts.collect())
+}
+
+/// The monitors that each waiting incident affects, if it is about an offline agent or region, the
+/// database or a channel.
+pub async fn affected(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    waiting: &[&Incident],
+) -> Result<BTreeMap<Uuid, AffectedMonitors>, StoreError> {
+    let offline = waiting.iter().filter(|one| {
+        let offline = one.scope == Scope::Global && is_absence(one.cause.as_deref());
+        one.monitor_id().is_none()
+            && (offline
+                || matches!(
+                    one.subject_kind,
+                    SubjectKind::Database | SubjectKind::Channel | SubjectKind::Secret
+                ))
+    });
+    let offline: Vec<&&Incident> = offline.collect();
+    if offline.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let monitors = monitors::enabled(tx, organisation_id).await?;
+    let states = states::verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
+    let mut all: Vec<_> = monitors
+        .iter()
+        .map(|(id, monitor)| {
+            (&*monitor.spec, states.get(id).map_or(Verdict::Unknown, |state| state.verdict))
+        })
+        .collect();
+    all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
+    let regions = assignments::regions(tx, organisation_id).await?;
+    let of = |incident: &&&Incident| {
+        let region = incident.regions.first().map(|region| region.region.as_str());
+        let is_private = regions.iter().any(|it| it.is_private && Some(&*it.name) == region);
+        let monitors = all.iter().copied().filter(|(spec, _)| !(is_private && spec.every_region()));
+        (incident.id, AffectedMonitors::of(region.unwrap_or_default(), monitors))
+    };
+    Ok(offline.iter().map(of).collect())
+}

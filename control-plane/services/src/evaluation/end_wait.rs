@@ -1,0 +1,35 @@
+//! Resolves a flapping incident before its wait is over.
+
+use super::{EvaluationSummary, LoadedMonitor, apply, load};
+use futures_util::future::BoxFuture;
+use hyperverge_control_core::evaluation::{self as core, WaitRefusal};
+use hyperverge_control_store::incidents::Incident;
+use hyperverge_control_store::{StoreError, Tx, states};
+use uuid::Uuid;
+
+/// Writes nothing if it refuses. `by` names the person. Wake the correlator after the commit.
+pub fn end_wait<'a>(
+    tx: &'a mut Tx,
+    organisation_id: Uuid,
+    incident: &'a Incident,
+    by: &'a str,
+    group_wait_ms: i64,
+) -> BoxFuture<'a, Result<Result<EvaluationSummary, WaitRefusal>, StoreError>> {
+    Box::pin(async move {
+        let locked =
+            states::lock(tx, organisation_id, Vec::from_iter(incident.monitor_id())).await?;
+        let mut monitors = load(tx, organisation_id, locked).await?;
+        let now = tx.now().await?;
+        // A warning rests while an outage of its monitor is open.
+        let follows =
+            |it: &&mut LoadedMonitor| it.incident.as_ref().is_some_and(|it| it.id == incident.id);
+        let Some(monitor) = monitors.iter_mut().find(follows) else {
+            return Ok(Err(WaitRefusal::NotFlapping));
+        };
+        match core::end_wait(&mut monitor.snapshot, by, group_wait_ms, now) {
+            Ok(changes) => monitor.changes = changes,
+            Err(refusal) => return Ok(Err(refusal)),
+        }
+        apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await.map(Ok)
+    })
+}
