@@ -1,5 +1,6 @@
-// The state of an incident, as its glyph and its badge show it.
-import type { Incident } from "./api/types";
+// The state of an incident, and the words about it.
+import type { ExplainedDecision, Incident } from "./api/types";
+import { sentence } from "./errors";
 import { STATE, type State } from "./words";
 
 /** More regions are counted, and not named. */
@@ -9,10 +10,10 @@ const SUBJECT: Record<string, string> = { secret: "Not refreshed", latency: "Slo
 
 const END: Record<string, string> = { no_longer_watched: "No longer watched", superseded: "Superseded" };
 
-/** Only a recovery is green. Below the quorum the verdict is up, but the incident is open. */
-export function incidentState({ resolved_at, verdict, end }: Pick<Incident, "resolved_at" | "verdict" | "end">): State {
+/** Only a recovery is green. Below the quorum, and between the failures of a flapping monitor, the incident is still open. */
+export function incidentState({ resolved_at, verdict, end, flapping }: Pick<Incident, "resolved_at" | "verdict" | "end" | "flapping">): State {
   if (resolved_at) return end?.reason ? "unknown" : "up";
-  return verdict === "up" ? "degraded" : verdict;
+  return verdict === "up" || flapping?.resolves_at ? "degraded" : verdict;
 }
 
 /** Names the regions in the worst state: `Down in ap-south`. Null if no region is down or degraded. */
@@ -26,6 +27,15 @@ export function worstRegions(regions: { region: string; state: string }[]): stri
 
 export function incidentBadge(incident: Incident): string {
   if (incident.resolved_at) return END[incident.end?.kind ?? ""] ?? "Resolved";
+  if (incident.flapping?.resolves_at) return "Flapping";
   if (incident.cause === "certificate_days" && incident.verdict !== "down") return "Certificate expires soon";
   return SUBJECT[incident.subject.kind] ?? worstRegions(incident.regions) ?? STATE[incidentState(incident)];
+}
+
+export const acknowledger = ({ acknowledged_by: by }: Incident): string => by?.name ?? by?.email ?? "somebody";
+
+/** The reasons of a decision as sentences, without the count of the regions, which its glyphs show. */
+export function otherReasons({ reasons, vote }: Pick<ExplainedDecision, "reasons" | "vote">): string[] {
+  const rest = reasons.map((why) => (vote ? why.replace(vote.arithmetic, "") : why).replace(/^[:;]\s*|[:;]\s*$/g, "").replaceAll("`", ""));
+  return rest.filter((why) => why !== "").map(sentence);
 }

@@ -1,11 +1,16 @@
-// "Not now": a silence of an hour, and its end.
+// "Not now": silences that begin at once.
 import { answer, api, byId, now } from "./client";
 
 const HOUR_MS = 3_600_000;
 
+const after = (hours: number): string => new Date(now() + hours * HOUR_MS).toISOString();
+
 /** Silences these monitors for an hour. Answers how to end that. */
 export async function silence(monitors: string[], comment: string): Promise<() => Promise<unknown>> {
-  const ends_at = new Date(now() + HOUR_MS).toISOString();
-  const body = await answer(api.POST("/silences", { body: { comment, ends_at, matchers: { monitors } } }));
+  const body = await answer(api.POST("/silences", { body: { comment, ends_at: after(1), matchers: { monitors } } }));
   return () => api.DELETE("/silences/{id}", byId(body.id));
 }
+
+/** Silences an incident of any subject, and the group that it leads. */
+export const silenceIncident = (id: string, comment: string, hours: number): Promise<unknown> =>
+  api.POST("/silences", { body: { comment, ends_at: after(hours), incident_id: id } });

@@ -1,68 +1,93 @@
 // Incidents, open ones first, then by day.
 import type { JSX } from "preact";
+import { useContext } from "preact/hooks";
 import { now } from "../api/client";
+import { OpenIncidents } from "../api/incidents";
 import { useLoad } from "../api/load";
 import type { Incident } from "../api/types";
-import { incidentState } from "../incident";
+import { acknowledger, incidentBadge, incidentState } from "../incident";
 import { Differences, useDifferences } from "../parts/differences";
 import { Tabs } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
 import { RegionLink } from "../parts/region-link";
-import { Time } from "../parts/time";
 import { href, narrow, query } from "../routes";
-import { lasted } from "../time";
+import { clock, date, lasted, plural, stamp } from "../time";
+import { subjectName } from "../words";
+import "./incidents.css";
 
 const STATES = [["", "All"], ["unresolved", "Open"], ["resolved", "Resolved"]] as const;
-const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["latency", "Latency"], ["objective", "Objectives"], ["database", "Database"], ["channel", "Channels"], ["secret", "Secrets"]] as const;
+const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["latency", "Latency"], ["objective", "SLOs"], ["database", "Database"], ["channel", "Channels"], ["secret", "Secrets"]] as const;
 
 /** Unusual latency opens no incident unless a route asks, so the page also shows this many differences. */
 const DIFFERENCES = 3;
 
 const dayOf = (incident: Incident): string =>
-  incident.resolved_at ? new Date(incident.started_at).toLocaleDateString(undefined, { dateStyle: "full" }) : "Open";
+  incident.resolved_at ? date(incident.started_at) : "Open";
 
 export function Incidents(): JSX.Element {
   const state = query.value.get("state") ?? "";
   const subject = query.value.get("subject") ?? "";
   const monitor = query.value.get("monitor") ?? "";
+  const group = query.value.get("group") ?? "";
   const cursor = query.value.get("cursor") ?? "";
-  const asked = Object.fromEntries(Object.entries({ state, subject, monitor, cursor }).filter(([, value]) => value));
+  const asked = Object.fromEntries(Object.entries({ state, subject, monitor, group, cursor }).filter(([, value]) => value));
   const { data, error } = useLoad("/incidents", { query: { ...asked, limit: 60 } }, 5);
   const differences = useDifferences({ monitor: query.value.get("monitor") || undefined });
+  // An incident that has long been open may be behind the first page.
+  const isWhole = !(state || subject || monitor || group || cursor);
+  const allOpen = useContext(OpenIncidents).data?.items;
   const days = Map.groupBy(data?.items ?? [], dayOf);
-  const open = days.get("Open");
+  const listed = new Set(data?.items.map((incident) => incident.id));
+  const open = [...(days.get("Open") ?? []), ...(isWhole && data ? (allOpen ?? []).filter((incident) => !listed.has(incident.id)) : [])];
   days.delete("Open");
   return (
     <Page title="Incidents">
-      <Differences loaded={differences} most={DIFFERENCES} />
       <div class="filter">
         <Tabs label="State" value={state} options={STATES} choose={(word) => narrow({ state: word, cursor: null })} />
         <Tabs label="About" value={subject} options={SUBJECTS} choose={(word) => narrow({ subject: word, cursor: null })} />
+        {(monitor || group) && <a class="button" href={href("/incidents")}>Only one {group ? "group" : "monitor"}. Show all</a>}
       </div>
-      {open && <Day title="Open" incidents={open} />}
-      {[...days].map(([day, incidents]) => <Day key={day} title={day} incidents={incidents} />)}
+      {open.length > 0 && (
+        <Card title="Open" class="incident-list" aside={<small>{plural(open.length, "incident")}</small>}><Lines incidents={open} /></Card>
+      )}
+      {open.length === 0 && days.size > 0 && allOpen && isWhole && <p class="all-clear"><Glyph state="up" /> No incident is open.</p>}
+      <Differences loaded={differences} most={DIFFERENCES} />
+      {days.size > 0 && (
+        <Card title="Resolved" class="incident-list">
+          {[...days].map(([day, incidents]) => <div key={day} class="day"><h3>{day}</h3><Lines incidents={incidents} /></div>)}
+        </Card>
+      )}
       {(!data || data.items.length === 0) && <Nothing error={error} loaded={data !== undefined}>There is no incident.</Nothing>}
       {data?.next_cursor && <p><a class="button" href={href(`/incidents?${new URLSearchParams({ ...asked, cursor: data.next_cursor })}`)}>Older</a></p>}
     </Page>
   );
 }
 
-const Day = ({ title, incidents }: { title: string; incidents: Incident[] }): JSX.Element => (
-  <Card title={title}>
-    <ul class="lines">
-      {incidents.map((incident) => (
-        <li key={incident.id} class={incident.subject.kind === "latency" ? "beside" : undefined}>
-          <a href={href(`/incidents/${incident.id}`)}>
-            <Time at={incident.started_at} now={now()} />
-            <Glyph state={incidentState(incident)} label />
-            <span class="grow">{incident.summary}</span>
-            <small class="wide">{incident.notified ? "" : "nobody was notified"}</small>
-            <span>{lasted(incident, now())}</span>
-          </a>
-          {incident.subject.kind === "latency" && <RegionLink incident={incident} class="button small" />}
-        </li>
-      ))}
-    </ul>
-  </Card>
+function handling(incident: Incident): string {
+  if (incident.acknowledged_by) return `Acknowledged by ${acknowledger(incident)}`;
+  if (!incident.notified) return "Nobody was notified";
+  return incident.resolved_at ? "" : "Not acknowledged";
+}
+
+const Lines = ({ incidents }: { incidents: Incident[] }): JSX.Element => (
+  <ul class="lines">
+    {incidents.map((incident) => (
+      <li key={incident.id} class={incident.resolved_at ? undefined : `is-open ${incidentState(incident)}`}>
+        <a href={href(`/incidents/${incident.id}`)}>
+          <span class="mark"><Glyph state={incidentState(incident)} label /></span>
+          <span class="what">
+            <b>{subjectName(incident.subject)}</b> {incidentBadge(incident) !== "Resolved" && <em>{incidentBadge(incident)}</em>}
+            <span class="message">{incident.summary}</span>
+          </span>
+          <small class="handling">{handling(incident)}</small>
+          <span class="number">
+            <b>{lasted(incident, now())}</b>
+            <small class="message">{incident.resolved_at ? `from ${clock(incident.started_at)}` : `since ${stamp(incident.started_at, now())}`}</small>
+          </span>
+        </a>
+        {incident.subject.kind === "latency" && <RegionLink incident={incident} class="button small" />}
+      </li>
+    ))}
+  </ul>
 );

@@ -3,14 +3,15 @@ import type { JSX } from "preact";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { MomentExplanation } from "../api/types";
-import { Badge, Glyph, toState } from "../parts/glyph";
+import { Badge, Glyph, outcomeState, toState } from "../parts/glyph";
 import { Notified } from "../parts/notified";
-import { Card, Nothing, Page } from "../parts/page";
+import { Card, Nothing, Page, Scrolls } from "../parts/page";
 import { When } from "../parts/when";
-import { EachVote, Votes } from "../parts/votes";
+import { EachVote, VoteGlyphs } from "../parts/votes";
 import { href } from "../routes";
 import { clock, full } from "../time";
 import { reason } from "../words";
+import "../incidents/headline.css";
 
 const STEPS = [["10 min earlier", -600_000], ["1 min earlier", -60_000], ["1 min later", 60_000], ["10 min later", 600_000]] as const;
 
@@ -25,8 +26,8 @@ export function MomentPage({ id, time }: { id: string; time: string }): JSX.Elem
   return (
     <Page title={isTime ? full(at) : "No such time"} under={[name, `/monitors/${id}`]} badge={data?.vote && <Badge state={toState(data.vote.verdict)} />}
       actions={<When at={at} choose={momentOf.bind(null, id)} />}>
-      <p class="inline">{isTime && steps.map(([text, by]) => <a key={by} class="button small" href={href(momentOf(id, at + by))}>{text}</a>)}</p>
-      {data ? <Moment data={data} /> : <Nothing error={isTime ? error : "the address names no time"} loaded={false}> </Nothing>}
+      <p class="filter">{isTime && steps.map(([text, by]) => <a key={by} class="button small" href={href(momentOf(id, at + by))}>{text}</a>)}</p>
+      {data ? <Moment data={data} /> : <Nothing error={isTime ? error : "The address names no time."} loaded={false}> </Nothing>}
     </Page>
   );
 }
@@ -35,22 +36,22 @@ function Moment({ data }: { data: MomentExplanation }): JSX.Element {
   const { vote, hold, incident } = data;
   return (
     <>
-      <div class="standing">
-        <p>{data.summary}</p>
-        <ul class="facts">
-          {incident && <li><a href={href(`/incidents/${incident.id}`)}>{incident.summary}</a></li>}
-          {hold && <li>{hold.kind === "silence" ? "silenced" : "in maintenance"} until {full(hold.until)}: {hold.name}</li>}
-          {data.not_asked.map((one) => <li key={one.at + one.region}>{clock(one.at)} {one.region}: no confirmation checks, because {one.why}</li>)}
-        </ul>
-      </div>
-      <div class="two">
-        <Card title="What each region said">
-          {vote ? <><Votes vote={vote} /><EachVote vote={vote} /></> : <Nothing loaded>Nobody checked it then.</Nothing>}
-        </Card>
-        <div>
-          {incident && <Notified deliveries={data.deliveries} intents={data.intents} began={Date.parse(incident.started_at)} />}
-          <Known data={data} />
+      <div class={`headline ${toState(vote?.verdict ?? "unknown")}`}>
+        <div class="grow">
+          <p>{data.summary}</p>
+          <ul class="facts">
+            {incident && <li><a href={href(`/incidents/${incident.id}`)}>{incident.summary}</a></li>}
+            {hold && <li>{hold.kind === "silence" ? "silenced" : "in maintenance"} until {full(hold.until)}: {hold.name}</li>}
+            {data.not_asked.map((one) => <li key={one.at + one.region}>{clock(one.at)} {one.region}: no confirmation checks, because {one.why}</li>)}
+          </ul>
         </div>
+      </div>
+      <Card title="What each region said" aside={vote && <span class="hint"><VoteGlyphs vote={vote} /> {vote.down} down, {vote.needed} needed</span>}>
+        {vote ? <EachVote vote={vote} /> : <Nothing loaded>Nobody checked it then.</Nothing>}
+      </Card>
+      <div class={incident ? "two" : undefined}>
+        <Known data={data} />
+        {incident && <Notified deliveries={data.deliveries} intents={data.intents} began={Date.parse(incident.started_at)} />}
       </div>
     </>
   );
@@ -60,7 +61,7 @@ function Moment({ data }: { data: MomentExplanation }): JSX.Element {
 const Known = ({ data }: { data: MomentExplanation }): JSX.Element => (
   <Card title="Last checks before">
     {data.checks.length > 0 ? (
-      <div class="scrolls" tabIndex={0} role="region" aria-label="Checks">
+      <Scrolls label="Checks">
         <table>
           <thead><tr><th>Time</th><th>Region</th><th>Answer</th><th>Arrived</th></tr></thead>
           <tbody>
@@ -68,13 +69,13 @@ const Known = ({ data }: { data: MomentExplanation }): JSX.Element => (
               <tr key={`${check.region}${check.due_at}${check.burst_index}`}>
                 <td>{clock(check.started_at)}</td>
                 <td>{check.region}</td>
-                <td title={check.message ?? ""}><Glyph state={check.outcome === "ok" ? "up" : check.outcome === "fail" ? "down" : toState(check.outcome)} label /> {reason(check.reason) || "ok"}</td>
+                <td title={check.message ?? ""}><Glyph state={outcomeState(check.outcome)} label /> {reason(check.reason) || "ok"}</td>
                 <td>{clock(check.received_at)}</td>
               </tr>
             ))}
           </tbody>
         </table>
-      </div>
+      </Scrolls>
     ) : <Nothing loaded>None is stored.</Nothing>}
     {data.unknown.map((sentence) => <p class="hint" key={sentence}>{sentence}</p>)}
     {data.rebuilt_from.length > 0 && (

@@ -1,10 +1,14 @@
 // Who was notified of an incident, and how that went.
 import type { JSX } from "preact";
 import type { ExplainedDelivery, ExplainedIntent } from "../api/types";
+import { sentence } from "../errors";
 import { span } from "../time";
-import { EVENT } from "../words";
+import { EVENT, type State } from "../words";
 import { Glyph } from "./glyph";
-import { Card, Nothing } from "./page";
+import { Card, Nothing, Scrolls } from "./page";
+
+/** A superseded notification is no failure: a newer one, or an acknowledgement, took its place. */
+const DELIVERY: Record<string, State> = { delivered: "up", pending: "degraded", superseded: "paused" };
 
 interface NotifiedProps {
   deliveries: ExplainedDelivery[];
@@ -18,16 +22,16 @@ export function Notified({ deliveries, intents, began }: NotifiedProps): JSX.Ele
   return (
     <Card title="Who was notified">
       {deliveries.length > 0 ? (
-        <div class="scrolls" tabIndex={0} role="region" aria-label="Notifications">
+        <Scrolls label="Notifications">
           <table>
             <thead><tr><th>Channel</th><th>What</th><th>State</th><th class="number">After</th></tr></thead>
             <tbody>
               {deliveries.map((delivery) => (
                 <tr key={delivery.id}>
-                  <td><b>{delivery.channel ?? "deleted"}</b> {delivery.recipient}</td>
-                  <td>{EVENT[delivery.kind] ?? delivery.kind}</td>
+                  <td><b>{delivery.channel ?? "deleted"}</b><small class="message">{delivery.recipient}</small></td>
+                  <td>{delivery.kind === "reminder" ? "Reminder" : (EVENT[delivery.kind] ?? delivery.kind)}</td>
                   <td title={delivery.last_error ?? ""}>
-                    <Glyph state={delivery.state === "delivered" ? "up" : delivery.state === "pending" ? "degraded" : "down"} label /> {delivery.state}
+                    <Glyph state={DELIVERY[delivery.state] ?? "down"} /> {delivery.state}
                     {delivery.attempts > 1 && `, try ${delivery.attempts}`}
                   </td>
                   <td class="number">{delivery.settled_at ? span(Date.parse(delivery.settled_at) - began) : "–"}</td>
@@ -35,8 +39,8 @@ export function Notified({ deliveries, intents, began }: NotifiedProps): JSX.Ele
               ))}
             </tbody>
           </table>
-        </div>
-      ) : <Nothing loaded>{waiting[0]?.held ?? "Nobody."}</Nothing>}
+        </Scrolls>
+      ) : <Nothing loaded>{sentence(waiting[0]?.held ?? "nobody")}</Nothing>}
     </Card>
   );
 }

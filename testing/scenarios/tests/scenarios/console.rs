@@ -27,6 +27,15 @@ async fn a_person_gets_from_nothing_to_an_alert_and_every_page_is_in_order() -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn three_taps_on_a_phone_acknowledge_and_silence_an_incident() -> Result<()> {
+    let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
+    let setup = Setup { regions: vec!["eu-west"], control_plane_env: env, ..Setup::default() };
+    let bed = Bed::raise(setup).await?;
+    succeed(script("on-call.mjs", &bed)).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn guided_start_leads_to_an_alert_within_twelve_clicks() -> Result<()> {
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
     let setup = Setup { without_owner: true, control_plane_env: env, ..Setup::default() };

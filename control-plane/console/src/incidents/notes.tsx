@@ -1,0 +1,35 @@
+// What people write about an incident.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { api, byId, now } from "../api/client";
+import { useLoad } from "../api/load";
+import { may } from "../api/me";
+import { Action } from "../parts/form";
+import { Card } from "../parts/page";
+import { Time } from "../parts/time";
+import "./decisions.css";
+
+export function Notes({ id }: { id: string }): JSX.Element {
+  const { data, reload } = useLoad("/incidents/{id}/comments", { path: { id } }, 10);
+  const [text, setText] = useState("");
+  const add = async (): Promise<void> => {
+    await api.POST("/incidents/{id}/comments", { ...byId(id), body: { text } });
+    setText("");
+    reload();
+  };
+  return (
+    <Card title="Notes" aside={<small>They also go into the post-mortem.</small>}>
+      <ul class="notes">
+        {data?.items.map((note) => (
+          <li key={note.number}><small>{note.author.email ?? "somebody"} <Time at={note.at} now={now()} /></small><p>{note.text}</p></li>
+        ))}
+      </ul>
+      {may("editor") ? (
+        <div class="inline">
+          <textarea rows={2} aria-label="Note" value={text} onInput={(event) => setText(event.currentTarget.value)} />
+          <Action act={add} disabled={text.trim() === ""}>Add</Action>
+        </div>
+      ) : data?.items.length === 0 && <p class="hint">There are no notes.</p>}
+    </Card>
+  );
+}

@@ -1,0 +1,120 @@
+// What somebody on call does about an incident, and what follows if nobody does.
+import { BellOff, BellRing, type LucideIcon, UserCheck } from "lucide-preact";
+import type { ComponentChildren, JSX } from "preact";
+import { answer, api, byId, now } from "../api/client";
+import type { Loaded } from "../api/load";
+import { silenceIncident } from "../api/silence";
+import type { FollowUp, Hold, Incident, IncidentFollowUps } from "../api/types";
+import { sentence } from "../errors";
+import { acknowledger } from "../incident";
+import { ask } from "../parts/ask";
+import { Action } from "../parts/form";
+import { href } from "../routes";
+import { plural, span, stamp } from "../time";
+import { subjectName } from "../words";
+import "./on-call.css";
+
+const SILENCE_HOURS = [1, 4, 12, 24];
+
+interface Props {
+  incident: Incident;
+  reload: () => void;
+}
+
+const Tile = ({ icon: Icon, title, isOn, children }: { icon: LucideIcon; title: string; isOn?: boolean; children: ComponentChildren }): JSX.Element => (
+  <section class={isOn ? "card on" : "card"} aria-label={title}>
+    <h2><Icon aria-hidden="true" /> {title}</h2>
+    {children}
+  </section>
+);
+
+/** The lead of a group stands for its members, also after its own end. */
+export function OnCall({ incident, next: { data, error }, reload }: Props & { next: Loaded<IncidentFollowUps> }): JSX.Element | null {
+  // The buttons must not wait for the forecast.
+  const { unacknowledged, acknowledged } = data ?? { unacknowledged: Number(incident.state === "open"), acknowledged: Number(incident.state === "acknowledged") };
+  if (unacknowledged + acknowledged === 0) return null;
+  return (
+    <div class="on-call">
+      <Acknowledgement incident={incident} open={unacknowledged} done={acknowledged} reload={reload} />
+      <Tile icon={BellOff} title="Silence" isOn={Boolean(data?.suppression)}>
+        {data?.suppression ? <Suppressed incident={incident} hold={data.suppression} reload={reload} /> : <Silence incident={incident} reload={reload} />}
+      </Tile>
+      <Tile icon={BellRing} title="Next escalation">
+        {error ? <p class="refusal" role="alert">This is not known. {sentence(error)}</p> : data && <Next next={data} />}
+      </Tile>
+    </div>
+  );
+}
+
+function Acknowledgement({ incident, open, done, reload }: Props & { open: number; done: number }): JSX.Element {
+  const { id, acknowledged_at, state } = incident;
+  const isGroup = open + done > 1 || state === "resolved";
+  const group = isGroup ? `${done} of ${plural(open + done, "open incident")} in its group` : "";
+  return (
+    <Tile icon={UserCheck} title="Acknowledgement" isOn={open === 0}>
+      <p class="statement" role="status">{open > 0 ? `Not acknowledged${done > 0 ? " in full" : ""}` : `Acknowledged${acknowledged_at ? ` by ${acknowledger(incident)}` : ""}`}</p>
+      <p class="hint">{group || (acknowledged_at ? `Since ${stamp(acknowledged_at, now())}` : "Acknowledge it to stop reminders and escalation.")}</p>
+      <div class="buttons">
+        {open > 0 && (
+          <Action needs="editor" by="a" class="button main" act={() => api.POST("/incidents/{id}/acknowledge", byId(id)).then(reload)}>Acknowledge</Action>
+        )}
+        {done > 0 && (
+          <Action needs="editor" harmless sure="Undo the acknowledgement? Reminders and escalation go on. Steps that are overdue notify their channels at once."
+            act={() => api.DELETE("/incidents/{id}/acknowledge", byId(id)).then(reload)}>Undo acknowledgement</Action>
+        )}
+      </div>
+    </Tile>
+  );
+}
+
+const Silence = ({ incident, reload }: Props): JSX.Element => (
+  <>
+    <p class="statement" role="status">Not silenced</p>
+    <p class="hint">A silence suppresses notifications. Checks go on.</p>
+    <div class="buttons">
+      {SILENCE_HOURS.map((hours, place) => (
+        <Action key={hours} needs="editor" by={place === 0 ? "s" : undefined}
+          act={() => silenceIncident(incident.id, `Incident of ${subjectName(incident.subject)}`, hours).then(reload)}>
+          <span class="unseen">Silence for </span>{hours} h
+        </Action>
+      ))}
+    </div>
+  </>
+);
+
+function Suppressed({ incident, hold, reload }: Props & { hold: Hold }): JSX.Element {
+  const isSilence = hold.kind === "silence";
+  const end = async (): Promise<void> => {
+    const { incident_id, matchers } = await answer(api.GET("/silences/{id}", byId(hold.id)));
+    const isOwn = incident_id ? incident_id === incident.id : matchers.monitors?.join() === incident.subject.name;
+    const question = `End the silence “${hold.name}”? It covers more than this incident, and ends for all of that.`;
+    if (!isOwn && !(await ask(question, { confirm: "End silence" }))) return;
+    await api.DELETE("/silences/{id}", byId(hold.id));
+    reload();
+  };
+  return (
+    <>
+      <p class="statement" role="status">{isSilence ? "Silenced" : "In maintenance"} until {stamp(hold.until, now())}</p>
+      <p class="hint">{span(Date.parse(hold.until) - now())} left: <a href={href(`/maintenance#${hold.id}`)}>{hold.name}</a></p>
+      <div class="buttons">{isSilence && <Action needs="editor" act={end}>End silence</Action>}</div>
+    </>
+  );
+}
+
+const when = ({ at }: FollowUp): string => (Date.parse(at) - now() < 1000 ? "now" : `in ${span(Date.parse(at) - now())}`);
+
+function Next({ next: { escalation, reminder, unacknowledged } }: { next: IncidentFollowUps }): JSX.Element {
+  const disabled = new Set([escalation, reminder].flatMap((one) => one?.disabled_channels ?? []));
+  return (
+    <>
+      <p class="statement">{escalation ? `${escalation.channels.join(", ")} ${when(escalation)}` : unacknowledged === 0 ? "Stopped" : "None planned"}</p>
+      <p class="hint">
+        {escalation
+          ? `At ${stamp(escalation.at, now())}, by step ${escalation.step} of the route ${escalation.route}.`
+          : unacknowledged === 0 ? "An acknowledged incident does not escalate." : <>No <a href={href("/notifications")}>route</a> has a further step for it now.</>}
+      </p>
+      {reminder && <p class="reminder">Reminder to <b>{reminder.channels.join(", ")}</b> {when(reminder)}</p>}
+      {[...disabled].map((name) => <p key={name} class="refusal">{name} is disabled, and will not be notified.</p>)}
+    </>
+  );
+}
