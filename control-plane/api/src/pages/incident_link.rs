@@ -83,11 +83,11 @@ async fn show(
     }
     let body = match act {
         Act::Acknowledge if linked.incident.state == IncidentState::Acknowledged => {
-            return Ok(done("Somebody takes care of it", &html! { p { (summary) } }));
+            return Ok(done("Already acknowledged", &html! { p { (summary) } }));
         }
         Act::Acknowledge => html! {
             h1 { (summary) }
-            p { "Do you take care of it? The others then see that somebody does, and reminders and escalation stop. They are still notified if it gets worse or ends." }
+            p { "Acknowledging shows others that you work on it, and stops reminders and escalation. People are still notified if it gets worse or ends." }
             form method="post" {
                 label {
                     "Your name"
@@ -135,7 +135,7 @@ async fn act(
     match act {
         Act::Acknowledge => {
             acknowledge(&api, linked, &chosen).await?;
-            Ok(done("Acknowledged. You take care of it", &body))
+            Ok(done("Acknowledged", &body))
         }
         Act::Silence => {
             let hours = HOURS.into_iter().find(|hours| hours.to_string() == chosen.hours);

@@ -89,7 +89,7 @@ async fn a_reader_without_an_account_acknowledges_and_silences_by_a_button() {
     let audit = app.get("/api/v1/audit-log", &owner).await.text;
     assert!(audit.contains("channel ops"), "{audit}");
     let again = app.get(acknowledge, "").await.expect(200).text;
-    assert!(again.contains("Somebody takes care of it") && !again.contains("<button>"), "{again}");
+    assert!(again.contains("Already acknowledged") && !again.contains("<button>"), "{again}");
 }
 
 #[tokio::test]

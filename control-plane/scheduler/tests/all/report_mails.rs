@@ -29,6 +29,7 @@ async fn missed_days_are_mailed_once_and_failures_are_shown() {
         let (first, second) = (server.next().await, server.next().await);
         assert_ne!(first.headers["subject"], second.headers["subject"]);
         assert!(first.text.contains("Average uptime: no data"), "{first:?}");
+        assert!(first.html.contains("&lt;b&gt;Shop</h1>") && !first.html.contains("var("), "{first:?}");
         assert!(first.attachments[0].as_str().unwrap().contains("<h1>&lt;b&gt;Shop</h1>"), "{first:?}");
         assert!(first.attachments[1].as_str().unwrap().starts_with("monitor,title,"), "{first:?}");
         assert_eq!(rest(server).await, "");

@@ -1,4 +1,4 @@
-//! A report as a mail: its main figures as text, and the whole report in attachments.
+//! A report as a mail: its main figures in the body, and the whole report in attachments.
 
 use super::sender::Senders;
 use crate::reports::{self, CsvTable, Report};
@@ -6,13 +6,14 @@ use crate::shared::Shared;
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_store::report_mails::QueuedMail;
 use lettre::message::header::ContentType;
-use lettre::message::{Attachment, MultiPart, SinglePart};
+use lettre::message::{Attachment, MultiPart};
 
 /// What each recipient of a report gets.
 #[derive(Debug)]
 pub struct ReportLetter {
     subject: String,
     text: String,
+    summary_html: String,
     file_stem: String,
     html: String,
     csv: String,
@@ -22,7 +23,8 @@ impl ReportLetter {
     pub fn new(report: &Report) -> Self {
         Self {
             subject: format!("{}: {}", report.title, report.period),
-            text: reports::text(report),
+            text: reports::mail_text(report),
+            summary_html: reports::mail_html(report),
             file_stem: report.file_stem(),
             html: reports::html(report),
             csv: reports::csv(report, CsvTable::Monitors),
@@ -36,7 +38,9 @@ impl ReportLetter {
 
     /// Makes one attempt.
     pub async fn send(&self, shared: &Shared, mail: &QueuedMail) -> anyhow::Result<AttemptResult> {
-        let mut body = MultiPart::mixed().singlepart(SinglePart::plain(self.text.clone()));
+        let summary =
+            MultiPart::alternative_plain_html(self.text.clone(), self.summary_html.clone());
+        let mut body = MultiPart::mixed().multipart(summary);
         for (format, content) in [("html", &self.html), ("csv", &self.csv)] {
             let file = Attachment::new(format!("{}.{format}", self.file_stem));
             let kind = ContentType::parse(&format!("text/{format}; charset=utf-8"))?;

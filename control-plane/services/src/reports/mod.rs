@@ -7,6 +7,7 @@ mod csv;
 mod figures;
 mod html;
 mod load;
+mod mail;
 mod model;
 mod public;
 mod sums;
@@ -15,8 +16,8 @@ mod text;
 pub use csv::{CsvTable, csv};
 pub use figures::{CheckCounts, TimeByVerdict};
 pub use html::{STYLE, html};
+pub use mail::{mail_html, mail_text};
 pub use model::Report;
-pub use text::text;
 
 use crate::limits::{
     COMPACTED_AFTER, COMPACTION_INTERVAL, PASTS_READ, REPORT_MONITORS, REPORT_READERS,

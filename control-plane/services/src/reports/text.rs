@@ -1,55 +1,13 @@
-//! Figures for people, and the text of a report's mail.
+//! Figures for people.
 
 use super::figures::ReportFigures;
 use super::model::{Report, ReportObjective};
 use hyperverge_control_core::time_text::{self, elapsed};
 
-/// Objectives that a mail names. Missed ones come first.
-const NAMED: usize = 20;
 const NEARLY_ALL: f64 = 0.99;
 const SMALLEST_SHARE: f64 = 0.000_01;
 /// Stands for a figure that does not exist.
 pub(super) const NONE: &str = "–";
-
-/// The main figures.
-pub fn text(report: &Report) -> String {
-    let Report { title, period, time_zone, organisation, total, .. } = report;
-    let mut lines = vec![
-        format!("{title}: {period} ({time_zone})\n"),
-        format!("Services: {}", total.monitors),
-        format!("Average uptime: {}", percent(total.time.uptime)),
-    ];
-    if !report.corrections.is_empty() {
-        lines.push(format!("Measured, before corrections: {}", percent(total.measured.uptime)));
-    }
-    if total.checks.counts.failed > 0 {
-        lines.push(format!("Good checks: {}", percent(total.checks.counts.good_share)));
-    }
-    let of_time = if total.monitors > 1 { " of the time" } else { "" };
-    for (name, seconds) in [("Degraded", total.time.degraded), ("Without data", total.time.unknown)]
-    {
-        if seconds > 0.0 {
-            lines.push(format!("{name}: {}{of_time}", amount(total, seconds)));
-        }
-    }
-    lines.push(format!("Outages: {}\n", total.outages));
-    let mut objectives = Vec::from_iter(&report.objectives);
-    objectives.sort_by_key(|it| it.budget.left.is_none_or(|left| left >= 0.0));
-    lines.extend(objectives.iter().take(NAMED).map(|it| {
-        let (name, achieved) = (it.title.as_ref().unwrap_or(&it.name), percent(it.budget.achieved));
-        let coverage = coverage(report, it).map(|text| format!(", {text}")).unwrap_or_default();
-        format!("{name} ({}): {}, {achieved}{coverage}", promise(it), it.budget.status)
-    }));
-    lines.push(
-        "\nThe attached page has the whole report. The CSV file has a row for each service.".into(),
-    );
-    let sender =
-        if organisation.is_empty() { "the operator of these services" } else { organisation };
-    lines.push(format!(
-        "\n-- \nSent by HyperVerge for {sender}. Ask them to change or stop this report.\n"
-    ));
-    lines.join("\n")
-}
 
 /// Says how much of the period an objective's result rests on, unless that is nearly all of it.
 pub(super) fn coverage(report: &Report, objective: &ReportObjective) -> Option<String> {

@@ -47,7 +47,7 @@ fn render(report: &Report, format: Format) -> Response {
     match format {
         Format::Json => Json(report).into_response(),
         Format::Html => {
-            (Extension(PagePolicy::with_style(reports::STYLE)), Html(reports::html(report)))
+            (Extension(PagePolicy::with_style(&reports::STYLE)), Html(reports::html(report)))
                 .into_response()
         }
         Format::Csv(table) => {

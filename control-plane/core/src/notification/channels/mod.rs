@@ -47,7 +47,7 @@ pub use twilio::TwilioConfig;
 pub use webhook::WebhookConfig;
 pub(crate) use webhook::check_url as check_webhook_url;
 pub(super) use webhook::webhook_data;
-pub use words::{colour, links};
+pub use words::{Urgency, links, look};
 pub(super) use words::{lists, plain, summary};
 
 use super::limits::CHANNEL_KEY_CHARS;

@@ -5,7 +5,7 @@ use hyperverge_protocol::egress::parse_url;
 
 /// How urgent a message is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Urgency {
+pub enum Urgency {
     Critical,
     Warning,
     Info,
@@ -47,13 +47,8 @@ pub(super) fn ended_at(outgoing: &Outgoing) -> Option<i64> {
     }
 }
 
-/// The colour of a message's urgency, as `0xRRGGBB`.
-pub fn colour(outgoing: &Outgoing) -> u32 {
-    look(outgoing).colour()
-}
-
 /// The urgency that colours and signs show. An end without a recovery is not green.
-pub(super) fn look(outgoing: &Outgoing) -> Urgency {
+pub fn look(outgoing: &Outgoing) -> Urgency {
     let is_unrecovered = matches!(&outgoing.content,
         Content::Notice(notice, _) if notice.ending().is_some_and(|end| !end.is_recovery()));
     match urgency(outgoing) {

@@ -6,11 +6,13 @@ mod tables;
 
 use super::model::Report;
 use super::text::{amount, duration, latency, percent};
+use crate::look::light;
 use hyperverge_control_core::calendar::Calendar;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use std::sync::LazyLock;
 
 /// The page's style sheet. A Content Security Policy must allow it.
-pub const STYLE: &str = include_str!("report.css");
+pub static STYLE: LazyLock<String> = LazyLock::new(|| light(include_str!("report.css")));
 
 pub fn html(report: &Report) -> String {
     let calendar = Calendar::new(Some(&report.time_zone));
@@ -21,7 +23,7 @@ pub fn html(report: &Report) -> String {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (report.title) ": " (report.period) }
-                style { (PreEscaped(STYLE)) }
+                style { (PreEscaped(STYLE.as_str())) }
             }
             body {
                 header {
@@ -38,7 +40,10 @@ pub fn html(report: &Report) -> String {
                             p class="quiet" { "Checks after " (events::moment(&calendar, until)) " count for uptime, but not for response times and regions." }
                         }
                         (tables::objectives(report))
-                        section class="whole" { h2 { "Uptime by day" } (charts::days(&report.days)) }
+                        section class="whole" {
+                            h2 { "Uptime by day" }
+                            div class="scrolls" tabindex="0" { (charts::days(&report.days)) }
+                        }
                         (tables::labels(report))
                         (tables::monitors(report))
                         (tables::regions(report))
@@ -50,7 +55,7 @@ pub fn html(report: &Report) -> String {
                     p {
                         "Uptime is the share of time in which a service was not down. A degraded service was slow, or failed "
                         "a part of its checks. Maintenance, excluded time and time without data count neither as up nor as down. "
-                        "For several services, figures are shares of all their time. An objective fails whenever one of its services does. "
+                        "For several services, figures are shares of all their time. An SLO fails whenever one of its services does. "
                         "Half of the successful checks were faster than p50, and 95% were faster than p95."
                     }
                     p { "Made by HyperVerge on " (calendar.local(report.created_at.0).strftime("%-d %B %Y")) "." }
@@ -93,9 +98,11 @@ fn table<T>(title: &str, head: &[&str], rows: &[T], cells: impl Fn(&T) -> Markup
         @if !rows.is_empty() {
             section {
                 h2 { (title) }
-                table {
-                    thead { tr { @for name in head { th scope="col" { (name) } } } }
-                    tbody { @for row in rows { tr { (cells(row)) } } }
+                div class="scrolls" tabindex="0" {
+                    table {
+                        thead { tr { @for name in head { th scope="col" { (name) } } } }
+                        tbody { @for row in rows { tr { (cells(row)) } } }
+                    }
                 }
             }
         }

@@ -20,9 +20,8 @@ const FIGURES: [&str; 10] = [
 ];
 
 pub(super) fn objectives(report: &Report) -> Markup {
-    let head =
-        ["Objective", "Result", "Achieved", "Bad time", "Allowed", "Budget left", "Over time"];
-    table("Objectives", &head, &report.objectives, |row| {
+    let head = ["SLO", "Result", "Achieved", "Bad time", "Allowed", "Budget left", "Over time"];
+    table("SLOs", &head, &report.objectives, |row| {
         let budget = &row.budget;
         html! {
             th scope="row" { (row.title.as_ref().unwrap_or(&row.name)) small { (promise(row)) } }
