@@ -95,6 +95,7 @@ async fn routes_channels_and_regions_are_edited() -> Result<()> {
     let mut walk = script("team.mjs", &bed);
     walk.env("TARGET", bed.target.url());
     succeed(walk).await?;
+    succeed(script("parts.mjs", &bed)).await?;
     bed.finish().await
 }
 
