@@ -2,10 +2,12 @@
 //!
 //! It knows the store, but no role.
 
+pub mod alerts;
 pub mod auth;
 pub mod backtest;
 pub mod evaluation;
 pub mod limits;
+pub mod look;
 pub mod metrics;
 pub mod notify;
 pub mod objectives;

@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 type Layers = &'static [&'static [&'static str]];
 
 const SERVICES: Layers = &[
-    &["limits"],
-    &["backtest", "metrics", "objectives", "spans", "status"],
+    &["limits", "look"],
+    &["alerts", "backtest", "metrics", "objectives", "spans", "status"],
     &["evaluation", "reports", "shared"],
     &["notify"],
     &["secrets"],
