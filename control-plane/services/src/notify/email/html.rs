@@ -21,10 +21,11 @@ pub(super) fn html(outgoing: &Outgoing, why_you: &str) -> String {
             @for note in &words.notes { p { (lines(note)) } }
         }
         // Somebody on call needs the buttons without scrolling.
-        (buttons(&links(outgoing)))
+        @if subscription.is_none() { (buttons(&links(outgoing))) }
         (facts(words.facts.iter().map(|fact| (fact.label, fact.text.as_str()))))
         (list("Affected", &words.members))
         (list("Seen from each region", &words.regions))
+        @if subscription.is_some() { (buttons(&links(outgoing))) }
     };
     Mail { tone: tone(outgoing), label, title, body, footer: why_you }.html()
 }
