@@ -1,5 +1,6 @@
 // What is wrong now, where and since when.
 import type { Agent, BoardCounts, Channel, Incident } from "../api/types";
+import { acknowledger, incidentState } from "../incident";
 import { plural } from "../time";
 import { type RegionSummary, isOffline } from "./regions";
 
@@ -24,19 +25,23 @@ export interface TroubleFacts {
   channels: Channel[];
 }
 
-function attention({ acknowledged_by: by, notified }: Incident): string {
-  if (by) return `Acknowledged by ${by.name ?? by.email ?? "somebody"}`;
-  return notified ? "Not acknowledged" : "Nobody was notified";
+function attention(incident: Incident): string {
+  if (incident.acknowledged_by) return `Acknowledged by ${acknowledger(incident)}`;
+  return incident.notified ? "Not acknowledged" : "Nobody was notified";
 }
 
+const channelFails = (name: string): string => `Notifications to the channel ${name} fail`;
+
 function ofIncident(incident: Incident): Trouble {
+  const { subject, summary } = incident;
+  const common = { isOutage: incidentState(incident) === "down", since: incident.started_at, to: `/incidents/${incident.id}` };
+  // A channel's summary has a duration that goes stale, and then the receiver's error.
+  if (subject.kind === "channel") return { ...common, what: channelFails(subject.name), notes: [`Last error: ${summary.replace(/^.*?: /, "")}`, attention(incident)] };
   const failing = incident.regions.filter(({ state }) => state === "down" || state === "degraded").map(({ region }) => region);
   return {
-    isOutage: incident.verdict === "down",
-    what: incident.summary.replace(/^the /, "The "),
+    ...common,
+    what: summary.replace(/^the /, "The "),
     notes: [...(failing.length > 1 && failing.length <= NAMED ? [`In ${failing.join(", ")}`] : []), attention(incident)],
-    since: incident.started_at,
-    to: `/incidents/${incident.id}`,
   };
 }
 
@@ -44,7 +49,7 @@ function ofIncident(incident: Incident): Trouble {
 export function troubles({ counts, incidents, agents, channels }: TroubleFacts): Trouble[] {
   const isReported = (kind: string, key: string): boolean => incidents.some(({ subject }) => subject.kind === kind && [subject.id, subject.name].includes(key));
   const unlisted = (verdict: "down" | "degraded"): Trouble[] => {
-    const listed = new Set(incidents.filter((one) => one.subject.kind === "monitor" && one.verdict === verdict).map(({ subject }) => subject.id));
+    const listed = new Set(incidents.filter((one) => one.subject.kind === "monitor" && incidentState(one) === verdict).map(({ subject }) => subject.id));
     const what = `${plural(counts[verdict], "monitor is", "monitors are")} ${verdict}`;
     return counts[verdict] > listed.size ? [{ isOutage: verdict === "down", what, notes: [], to: `/?state=${verdict}` }] : [];
   };
@@ -53,7 +58,7 @@ export function troubles({ counts, incidents, agents, channels }: TroubleFacts):
   const all: Trouble[] = [
     ...unlisted("down"),
     ...failing.map(({ id, name, failing_since }) => (
-      { isOutage: false, what: `Notifications to the channel ${name} fail`, notes: ["Its receiver accepts none"], since: failing_since, to: `/notifications#${id}` }
+      { isOutage: false, what: channelFails(name), notes: ["Its receiver accepts none"], since: failing_since, to: `/notifications#${id}` }
     )),
     ...offline.map(({ id, region, host_name, last_heartbeat_at }) => (
       { isOutage: false, what: `An agent in ${region} is offline`, notes: [`Host ${host_name}`], since: last_heartbeat_at, to: `/regions?view=agents#${id}` }

@@ -10,7 +10,7 @@ import { usePresent } from "../overview/present";
 import { Situation } from "../overview/situation";
 import { MOST_BY_UPTIME, sorted, sortingOf } from "../overview/sorting";
 import { RegionTiles, StateFigures } from "../overview/tiles";
-import { grouped, matches, order, stateOf, useCalm } from "../parts/arrange";
+import { grouped, matches, order, slowFirst, slowMonitors, stateOf, useCalm } from "../parts/arrange";
 import { BulkBar, chosen } from "../parts/bulk";
 import { Coverage } from "../parts/coverage";
 import { Matrix } from "../parts/matrix";
@@ -38,7 +38,8 @@ export function Monitors(): JSX.Element {
   const sorting = sortingOf(sortsByUptime || sortingOf(sort).column !== "uptime" ? sort : "");
   const ids = sorting.column === "uptime" ? matching.map(({ id }) => id).sort() : null;
   const uptimes = useRead(ids?.join() ?? null, () => readUptimes(ids ?? []), UPTIME_SECONDS);
-  const inOrder = useMemo(() => sorted(matching, sortingOf(sort), board?.regions ?? [], uptimes.data), [matching, sort, uptimes.data]);
+  const slow = useMemo(() => slowMonitors(present.differences.data?.items ?? [], board?.regions ?? []), [present.differences.data, board?.regions]);
+  const inOrder = useMemo(() => sorted(slowFirst(matching, slow), sortingOf(sort), board?.regions ?? [], uptimes.data), [matching, slow, sort, uptimes.data]);
   const [items, touch] = useCalm(inOrder, [text, only, group, sort, Boolean(uptimes.data)].join(" "));
   const lines = useMemo(() => (group ? grouped(items, group, folded) : items), [items, group, folded]);
   const labels = useMemo(() => [...new Set([...(board?.items.values() ?? [])].flatMap((item) => Object.keys(item.labels)))].sort().slice(0, LABELS), [board]);
@@ -68,7 +69,7 @@ export function Monitors(): JSX.Element {
       {uptimes.error && <p class="nothing refused" role="alert">The list may not be in the order of uptime. {sentence(uptimes.error)}</p>}
       {items.length > 0 && board ? (
         <div onPointerMove={touch} onFocusIn={touch}>
-          <Matrix lines={lines} regions={board.regions} differences={present.differences.data?.items ?? []} fold={fold} sorting={sorting} sortsByUptime={sortsByUptime} />
+          <Matrix lines={lines} regions={board.regions} slow={slow} fold={fold} sorting={sorting} sortsByUptime={sortsByUptime} />
         </div>
       ) : (
         <Nothing loaded={board !== null && !isPartial}>

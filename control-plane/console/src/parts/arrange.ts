@@ -1,6 +1,6 @@
 // Which monitors a list shows, and in what order.
 import { useCallback, useRef, useState } from "preact/hooks";
-import type { BoardItem } from "../api/types";
+import type { BoardItem, RegionDifference } from "../api/types";
 import { compare, nameKey } from "../overview/sorting";
 import { ORDER, type State } from "../words";
 import { toState } from "./glyph";
@@ -16,12 +16,36 @@ export function matches(item: BoardItem, words: string[]): boolean {
 
 const failsSomewhere = ({ seats }: BoardItem): boolean => seats.some((seat) => seat?.state === "down" || seat?.state === "degraded");
 
+/** Where a monitor is slower than usual now, and since when. */
+export interface Slow {
+  regions: string[];
+  since: number;
+}
+
+export function slowMonitors(differences: RegionDifference[], allRegions: string[]): Map<string, Slow> {
+  const slow = new Map<string, Slow>();
+  for (const { region, monitors } of differences.filter(({ kind }) => kind === "slow")) {
+    for (const { id, since } of monitors) {
+      const known = slow.get(id) ?? { regions: [], since: Infinity };
+      slow.set(id, { regions: known.regions.concat(region ?? allRegions), since: Math.min(known.since, Date.parse(since)) });
+    }
+  }
+  return slow;
+}
+
 /** The worst first, of those the newest, then by name. */
 export function order(a: BoardItem, b: BoardItem): number {
   const place = ORDER.indexOf(stateOf(a)) - ORDER.indexOf(stateOf(b));
   if (place !== 0) return place;
   const isWrong = stateOf(a) === "down" || stateOf(a) === "degraded";
   return (isWrong ? Date.parse(b.since) - Date.parse(a.since) : Number(failsSomewhere(b)) - Number(failsSomewhere(a))) || compare(nameKey(a), nameKey(b));
+}
+
+/** Moves the slow monitors before the other ones that are up everywhere. `items` are in their `order`. */
+export function slowFirst(items: BoardItem[], slow: Map<string, Slow>): BoardItem[] {
+  if (slow.size === 0) return items;
+  const isAhead = (item: BoardItem): boolean => item.enabled && (item.verdict !== "up" || failsSomewhere(item) || slow.has(item.id));
+  return [...items.filter(isAhead), ...items.filter((item) => !isAhead(item))];
 }
 
 /** What stands above the monitors that share a label's value. */

@@ -46,7 +46,7 @@ export function Differences({ loaded: { data, error }, most = SHOWN, isDetailed 
           <Glyph state={difference.kind === "failing" ? "down" : "degraded"} />
           <div>
             <p>
-              <Place region={difference.region} />: {difference.what} <Since at={difference.since} />, for {plural(difference.monitor_count, "monitor")}. {difference.elsewhere}
+              <Place region={difference.region} />: {difference.what} <Since at={difference.since} />, for {plural(difference.monitor_count, "monitor")}. <small>{difference.elsewhere}</small>
             </p>
             <Affected difference={difference} isDetailed={isDetailed || difference.monitor_count === 1} />
           </div>

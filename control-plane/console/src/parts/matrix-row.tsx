@@ -45,13 +45,15 @@ interface RowProps {
   regions: string[];
   /** The regions that are slower than usual, with commas. As text, it keeps `memo` working. */
   slow: string;
+  slowSince: number;
   isChosen: boolean;
   pick: ((id: string, range: boolean) => void) | null;
 }
 
-export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, lasted, regions, slow, isChosen, pick }: RowProps): JSX.Element => {
+export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, lasted, regions, slow, slowSince, isChosen, pick }: RowProps): JSX.Element => {
   const history = loaded?.history;
   const state = stateOf(item);
+  const isSlow = ({ region, due_at }: BoardCheck): boolean => slow.split(",").includes(region) && Date.parse(due_at) >= slowSince;
   const Regions = hasColumns ? Seats : RegionLine;
   return (
     <div class={`row ${state}`} role="row" aria-rowindex={place}>
@@ -65,7 +67,7 @@ export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, last
           <span title={item.target}>{item.target.replace(/^https?:\/\//, "")}</span>
         </small>
       </span>
-      <span role="cell" class="recent">{item.kind === "heartbeat" ? <small>Reports by itself</small> : checks && <CheckBars checks={checks} />}</span>
+      <span role="cell" class="recent">{item.kind === "heartbeat" ? <small>Reports by itself</small> : checks && <CheckBars checks={checks} isSlow={isSlow} />}</span>
       <Regions item={item} regions={regions} slow={slow.split(",")} />
       {layout === "whole" && <span role="cell" class="day">{history && <Spark changes={history.latency_change} />}</span>}
       <span role="cell" class="past">

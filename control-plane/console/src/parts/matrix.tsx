@@ -4,10 +4,10 @@ import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preac
 import { newestChecks, statesOf, wantChecks } from "../api/checks";
 import { histories, wantHistory } from "../api/history";
 import { may } from "../api/me";
-import type { BoardItem, RegionDifference } from "../api/types";
+import type { BoardItem } from "../api/types";
 import { MOST_BY_UPTIME, type Sorting, nextSorting } from "../overview/sorting";
 import { href, narrow } from "../routes";
-import type { Line } from "./arrange";
+import type { Line, Slow } from "./arrange";
 import { choose, chosen } from "./bulk";
 import { GroupRow, type Layout, Row, lasted } from "./matrix-row";
 import { useNarrow, useRows } from "./rows";
@@ -15,34 +15,33 @@ import "./matrix.css";
 
 /** How often the list looks for checks and uptime that are too old. */
 const AGAIN_MS = 10_000;
-/** Widths of `matrix.css`: a region's column, the line that replaces these, and the rest without and with the past. */
-const WIDTH = { region: 94, line: 340, brief: 464, whole: 680 };
-const HEIGHT = { row: 56, phone: 100 };
+/** Widths of `matrix.css`: a region's column, the line that replaces these, the rest without and with the past, and the least for one line. */
+const WIDTH = { region: 94, line: 340, brief: 420, whole: 680, least: 640 };
+const HEIGHT = { row: 56, phone: 104 };
 
 interface MatrixProps {
   lines: Line[];
   regions: string[];
-  differences: RegionDifference[];
+  slow: Map<string, Slow>;
   /** Folds a group, or opens it. */
   fold: (group: string) => void;
   sorting: Sorting;
   sortsByUptime: boolean;
 }
 
-export function Matrix({ lines, regions, differences, fold, sorting, sortsByUptime }: MatrixProps): JSX.Element {
+export function Matrix({ lines, regions, slow, fold, sorting, sortsByUptime }: MatrixProps): JSX.Element {
   const isNarrow = useNarrow();
   const [table, width] = useWidth();
   // A failing region must not be scrolled out of sight. Without room for all, each row names those that are not well.
-  const hasColumns = !isNarrow && width >= WIDTH.brief + regions.length * WIDTH.region;
-  const layout: Layout = isNarrow ? "phone" : width >= WIDTH.whole + (hasColumns ? regions.length * WIDTH.region : WIDTH.line) ? "whole" : "brief";
+  const isStacked = isNarrow || width < WIDTH.least;
+  const hasColumns = !isStacked && width >= WIDTH.brief + regions.length * WIDTH.region;
+  const layout: Layout = isStacked ? "phone" : width >= WIDTH.whole + (hasColumns ? regions.length * WIDTH.region : WIDTH.line) ? "whole" : "brief";
   const mayChoose = !isNarrow && may("editor");
-  const height = isNarrow ? HEIGHT.phone : HEIGHT.row;
+  const height = isStacked ? HEIGHT.phone : HEIGHT.row;
   const { list, first, last } = useRows(lines.length, height);
   const seen = lines.slice(first, last);
   usePast(seen.flatMap((line) => ("id" in line ? line : [])));
   const pick = useCallback((id: string, range: boolean) => choose(id, lines.flatMap((line) => ("id" in line ? line.id : [])), range), [lines]);
-  const slowIn = (id: string): string =>
-    differences.filter(({ kind, monitors }) => kind === "slow" && monitors.some((one) => one.id === id)).flatMap(({ region }) => region ?? regions).join();
   const columns = !hasColumns ? "minmax(200px, 3fr)" : regions.length > 0 ? `repeat(${regions.length}, minmax(${WIDTH.region}px, 1fr))` : "";
   return (
     <div ref={table} class={`card matrix ${layout}`} role="table" aria-label="Monitors by regions" aria-rowcount={lines.length + 1} style={{ "--regions": columns, "--row": `${height}px` }}>
@@ -62,7 +61,7 @@ export function Matrix({ lines, regions, differences, fold, sorting, sortsByUpti
             <GroupRow key={`group ${line.group}`} head={line} place={first + place + 2} fold={fold} />
           ) : (
             <Row key={line.id} item={line} loaded={histories.value.get(line.id)} checks={newestChecks.value.get(line.id)} place={first + place + 2} layout={layout} hasColumns={hasColumns}
-              lasted={lasted(line)} regions={regions} slow={slowIn(line.id)} isChosen={chosen.value.has(line.id)} pick={mayChoose ? pick : null} />
+              lasted={lasted(line)} regions={regions} slow={slow.get(line.id)?.regions.join() ?? ""} slowSince={slow.get(line.id)?.since ?? Infinity} isChosen={chosen.value.has(line.id)} pick={mayChoose ? pick : null} />
           )))}
         </div>
       </div>

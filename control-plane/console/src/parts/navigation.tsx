@@ -4,6 +4,7 @@ import type { JSX } from "preact";
 import { useContext } from "preact/hooks";
 import { live, silentSince } from "../api/board";
 import { OpenIncidents } from "../api/incidents";
+import { incidentState } from "../incident";
 import { href, path } from "../routes";
 import { plural, showUtc, utc } from "../time";
 import { finding } from "./find";
@@ -39,7 +40,7 @@ export function Navigation(): JSX.Element {
       {NAVIGATION.map(([name, to, Icon]) => (
         <a key={to} class={PHONE.includes(to) ? "" : "wide"} href={href(to)} aria-current={here === to ? "page" : undefined}>
           <Icon aria-hidden="true" /> <span>{name}</span>
-          {to === "/incidents" && count > 0 && <b class="count">{count}</b>}
+          {to === "/incidents" && count > 0 && <b class={open?.some((incident) => incidentState(incident) === "down") ? "count" : "count warns"}>{count}</b>}
         </a>
       ))}
       <a class="wide manual-link" href={href("/manual")} aria-current={here === "/manual" ? "page" : undefined}><BookOpen aria-hidden="true" /> <span>Manual</span></a>

@@ -105,14 +105,16 @@ function Tile({ monitor, figures, measure, range, look }: TileProps): JSX.Elemen
   const cell = cellOf(figures, monitor.regions, measure);
   const quantile = measure.startsWith("p") ? measure : null;
   const failures = figures.failed > 0 && figures.failed < figures.checks && `${figures.failed.toLocaleString()} failed`;
-  const note = [measure === "change" && changeNote(figures, now()), failures].filter(Boolean).join(", ");
-  const whole = [`${figures.region}: ${cell.text}`, note, present?.text.toLowerCase()].filter(Boolean).join(", ");
+  // Beside "Down now", a multiple or an end would be read as that of the outage.
+  const isSuperseded = measure === "change" && (present?.state === "down" || present?.state === "unknown");
+  const note = [measure === "change" && !isSuperseded && changeNote(figures, now()), failures].filter(Boolean).join(", ");
+  const whole = `${figures.region}: ${[!isSuperseded && cell.text, note, present?.text.toLowerCase()].filter(Boolean).join(", ")}`;
   const isDense = look === "dense";
   return (
     <a class={`tile ${present?.state ?? cell.grade}`} href={monitorHref(monitor.monitor_id, { ...rangeQuery(range), focus: figures.region, quantile })} title={whole} aria-label={isDense ? whole : undefined}>
       {look === "named" && <small>{figures.region}</small>}
       {present && <b><Glyph state={present.state} /> {!isDense && present.text}</b>}
-      <Figure cell={isDense ? { ...cell, text: cell.grade === "none" ? "–" : cell.text.replace(" ms", "") } : cell} measure={measure} />
+      {!isSuperseded && <Figure cell={isDense ? { ...cell, text: cell.grade === "none" ? "–" : cell.text.replace(" ms", "") } : cell} measure={measure} />}
       {isDense ? failures && <i class="dot failure-marks" /> : note && <small>{note}</small>}
     </a>
   );

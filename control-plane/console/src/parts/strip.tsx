@@ -67,12 +67,12 @@ const BARS = 30;
 const LEAST_BAR = 10;
 
 /** The newest check is on the right. A bar is as high as its check was slow, and a failure is higher than any success. */
-export function CheckBars({ checks }: { checks: BoardCheck[] }): JSX.Element {
+export function CheckBars({ checks, isSlow }: { checks: BoardCheck[]; isSlow: (check: BoardCheck) => boolean }): JSX.Element {
   const slowest = Math.max(0, ...checks.filter(({ outcome }) => outcome !== "fail").map(({ duration }) => duration));
   const paths: Record<string, string> = {};
   for (let age = 0; age < BARS; age += 1) {
     const check = checks[age];
-    const state = check ? outcomeState(check.outcome) : "none";
+    const state = !check ? "none" : check.outcome === "ok" && isSlow(check) ? "degraded" : outcomeState(check.outcome);
     const height = state === "down" ? HEIGHT : LEAST_BAR + (HEIGHT - LEAST_BAR - 4) * ((check?.duration ?? 0) / (slowest || 1));
     paths[state] = (paths[state] ?? "") + bar((BARS - 1 - age) * 10, 7, Math.round(height));
   }
