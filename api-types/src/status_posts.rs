@@ -24,6 +24,9 @@ pub struct StatusPost {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub incident_id: Option<Uuid>,
+    /// Whether it announces an occurrence of a repeating maintenance window. Absent means no.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub from_window: bool,
     /// The updates, the oldest first.
     pub updates: Vec<StatusUpdate>,
     /// Increases with each change.
@@ -39,6 +42,9 @@ pub struct StatusUpdate {
     pub at: Timestamp,
     #[cfg_attr(feature = "openapi", schema(value_type = PostState))]
     pub state: Word<PostState>,
+    /// With the state `over`: the work does not take place. Absent means no.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cancelled: bool,
     pub text: String,
 }
 
@@ -55,12 +61,12 @@ pub struct NewStatusPost {
     pub kind: PostKind,
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Card payments fail"))]
     pub title: String,
-    /// The names of the affected parts. The page shows them as disrupted, or with planned work, until
+    /// The names of the affected components. The page shows them as disrupted, or with planned work, until
     /// the post is `over`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(max_items = 200, example = json!([])))]
     pub parts: Option<Vec<String>>,
-    /// The incident that it is about. It gives the defaults: its start, and the parts with its monitor.
+    /// The incident that it is about. It gives the defaults: its start, and the components with its monitor.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incident_id: Option<Uuid>,
     /// When the incident or the work starts. The default is now.
@@ -86,6 +92,10 @@ pub struct NewStatusUpdate {
     /// `under_way` or `over`.
     #[cfg_attr(feature = "openapi", schema(example = "over"))]
     pub state: PostState,
+    /// With the state `over`: cancels planned work. Work that is over before it begins is always cancelled.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(example = false))]
+    pub cancelled: bool,
     /// Simple Markdown: emphasis, code, lists, quotes and links. HTML is shown as text.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Text, example = "Card payments work again."))]
     pub text: String,

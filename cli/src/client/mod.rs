@@ -250,9 +250,13 @@ impl Client {
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Reads a public page as text.
-    pub async fn page(&self, path: &str) -> Result<String, ClientError> {
-        let bytes = self.exchange(Method::GET, path, None, None).await?;
+    /// Reads a public page as text. A status page may need its `password`.
+    pub async fn page(&self, path: &str, password: Option<&str>) -> Result<String, ClientError> {
+        let mut request = self.http.get(format!("{}{path}", self.base));
+        if password.is_some() {
+            request = request.basic_auth("", password);
+        }
+        let bytes = self.answer(request, Method::GET, path).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
@@ -351,6 +355,15 @@ impl Client {
         if let Some(token) = token {
             request = request.bearer_auth(token);
         }
+        self.answer(request, method, path).await
+    }
+
+    async fn answer(
+        &self,
+        request: reqwest::RequestBuilder,
+        method: Method,
+        path: &str,
+    ) -> Result<Vec<u8>, ClientError> {
         let response = retry::send(request, Patience::USUAL)
             .await
             .map_err(|source| self.unreachable(source))?;

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Fields that only the control plane sets.
-const READ_ONLY: [&str; 18] = [
+const READ_ONLY: [&str; 19] = [
     "id",
     "revision",
     "created_at",
@@ -20,6 +20,7 @@ const READ_ONLY: [&str; 18] = [
     "uses",
     "used_by",
     "value_changed_at",
+    "password_changed_at",
     "refreshed_at",
     "failure",
 ];

@@ -12,7 +12,9 @@ use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, check_time_zone};
 use hyperverge_control_core::secrets::named;
-use hyperverge_control_core::status_page::{Appearance, Group, PageLink, Part, StatusPage};
+use hyperverge_control_core::status_page::{
+    Appearance, Group, MaintenanceNotice, PageLink, Part, PasswordChange, PublicRegion, StatusPage,
+};
 use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::{Document, Texts, joined};
@@ -42,6 +44,11 @@ pub(super) struct NewStatusPage {
     host: Option<String>,
     #[serde(default)]
     networks: Vec<Cidr>,
+    password: Option<String>,
+    #[serde(default)]
+    remove_password: bool,
+    #[serde(default)]
+    parts: Vec<StatusPagePart>,
     #[serde(default)]
     groups: Vec<StatusPageGroup>,
     logo: Option<String>,
@@ -50,6 +57,10 @@ pub(super) struct NewStatusPage {
     links: Vec<PageLink>,
     #[serde(default)]
     embed_in: Vec<String>,
+    #[serde(default)]
+    response_times: Vec<PublicRegion>,
+    #[serde(default)]
+    maintenance: MaintenanceNotice,
 }
 
 /// Prints what is valid in a monitor, but probably a mistake.
@@ -145,6 +156,7 @@ fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
         kind: SuppressionKind::Maintenance,
         text: window.name.trim().to_owned(),
         matchers: Matchers { labels: window.matchers.labels, monitors: window.matchers.monitors },
+        incident_id: None,
         starts_at,
         ends_at,
     };
@@ -158,23 +170,17 @@ fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
 
 /// The control plane decides about `host`, because its settings say which ones are allowed.
 fn page(page: NewStatusPage) -> Vec<FieldProblem> {
-    let NewStatusPage { name: written, title, published, networks, groups, .. } = page;
     let NewStatusPage { logo, colour, links, embed_in, .. } = page;
-    let appearance = Appearance { logo, colour, links, embed_in }.normalised();
-    let part = |StatusPagePart { name, monitors, state }| Part { name, monitors, state };
-    let group = |StatusPageGroup { name, parts }: StatusPageGroup| Group {
-        name,
-        parts: parts.into_iter().map(part).collect(),
+    let whole = StatusPage {
+        title: page.title,
+        networks: page.networks,
+        ungrouped: page.parts.into_iter().map(Part::from).collect(),
+        groups: page.groups.into_iter().map(Group::from).collect(),
+        appearance: Appearance { logo, colour, links, embed_in }.normalised(),
+        response_times: page.response_times,
+        ..StatusPage::default()
     };
-    let groups = groups.into_iter().map(group).collect();
-    let page = StatusPage {
-        name: written.clone(),
-        title,
-        published,
-        host: None,
-        networks,
-        groups,
-        appearance,
-    };
-    joined(name(written), page.check())
+    let mut problems = joined(name(page.name), whole.check());
+    problems.extend(PasswordChange::of(page.password.as_deref(), page.remove_password, true).err());
+    problems
 }

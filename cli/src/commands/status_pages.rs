@@ -1,18 +1,17 @@
 //! `hyperverge status-pages`: status pages for customers, and their posts.
 
-use super::{AppearanceOptions, Named, Resource, act, find, list};
-use crate::client::Client;
+use super::page_export::{ExportOptions, export};
+use super::page_options::PageOptions;
+use super::{Named, Resource, act, find, list};
 use crate::print::{self, row};
 use crate::session::{Output, argument, client, optional_argument};
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
     NewStatusPost, NewStatusUpdate, Page, StatusPage, StatusPost, StatusSubscriber,
 };
 use hyperverge_control_core::status_page::{PostKind, PostState};
 use serde::de::IgnoredAny;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 impl Resource for StatusPage {
     type List = Page<Self>;
@@ -71,22 +70,17 @@ impl Resource for StatusSubscriber {
     }
 }
 
-/// Endings of the files that belong to an exported page, besides `index.html`.
-const FORMS: [&str; 4] = [".json", ".atom", ".svg", ".shields.json"];
-/// How often `--watch` writes the page again.
-const EVERY: Duration = Duration::from_secs(15);
-
 /// Commands for status pages.
 #[derive(Debug, Subcommand)]
 pub enum StatusPagesCommand {
     /// List all status pages.
     List(Output),
-    /// Change the logo, the colour, the links or the framing sites. An empty value removes them.
+    /// Change a status page. An empty value removes a logo, a colour or a list.
     Edit {
         #[command(flatten)]
         named: Named,
         #[command(flatten)]
-        appearance: AppearanceOptions,
+        options: Box<PageOptions>,
     },
     /// List the posts of all status pages.
     Posts(Output),
@@ -100,10 +94,10 @@ pub enum StatusPagesCommand {
         page: String,
         title: String,
         text: String,
-        /// Affected part of the page.
-        #[arg(long)]
+        /// Affected component of the page.
+        #[arg(long, visible_alias = "component")]
         part: Option<Vec<String>>,
-        /// Take the start and the affected parts from this incident.
+        /// Take the start and the affected components from this incident.
         #[arg(long, value_name = "ID", conflicts_with = "from")]
         incident: Option<String>,
         /// When planned work begins, RFC 3339. Without it, the post is about an incident.
@@ -122,14 +116,15 @@ pub enum StatusPagesCommand {
         #[arg(long)]
         state: String,
     },
-    /// Write a status page as files for another host, which works while the control plane is down.
-    Export {
-        name: String,
-        folder: PathBuf,
-        /// Write the page again every 15 seconds, until you press Ctrl-C.
-        #[arg(short, long)]
-        watch: bool,
+    /// Cancel planned work, and notify subscribers.
+    Cancel {
+        #[command(flatten)]
+        named: Named,
+        #[arg(default_value = "This work will not take place.")]
+        text: String,
     },
+    /// Write a status page as files for another host, which works while the control plane is down.
+    Export(ExportOptions),
     /// Delete a status page and its posts.
     Delete(Named),
 }
@@ -138,8 +133,8 @@ impl StatusPagesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<StatusPage>(output).await,
-            Self::Edit { named, appearance } => {
-                let (change, client) = (appearance.change()?, client()?);
+            Self::Edit { named, options } => {
+                let (change, client) = (options.change()?, client()?);
                 let id = find::<StatusPage>(&client, &named.named).await?;
                 client.patch::<IgnoredAny>(&format!("{}/{id}", StatusPage::PATH), &change).await?;
                 print::line(&format!("{}: changed", named.named));
@@ -161,62 +156,32 @@ impl StatusPagesCommand {
                     incident_id: optional_argument("incident", incident.as_deref())?,
                     starts_at: optional_argument("starts_at", from.as_deref())?,
                     ends_at: optional_argument("ends_at", until.as_deref())?,
-                    updates: vec![NewStatusUpdate { at: None, state, text }],
+                    updates: vec![NewStatusUpdate { at: None, state, cancelled: false, text }],
                 };
                 let made: StatusPost = client()?.post(StatusPost::PATH, &body).await?;
                 print::line(&made.id.to_string());
                 Ok(())
             }
             Self::Update { named, text, state } => {
-                let client = client()?;
-                let id = find::<StatusPost>(&client, &named.named).await?;
-                let path = format!("{}/{id}/updates", StatusPost::PATH);
-                let body = NewStatusUpdate { at: None, state: argument("state", &state)?, text };
-                client.post::<IgnoredAny>(&path, &body).await?;
-                print::line(&format!("{}: update added", named.named));
-                Ok(())
+                let state = argument("state", &state)?;
+                add_update(&named, NewStatusUpdate { at: None, state, cancelled: false, text })
+                    .await
             }
-            Self::Export { name, folder, watch } => export(&name, &folder, watch).await,
+            Self::Cancel { named, text } => {
+                let state = PostState::Over;
+                add_update(&named, NewStatusUpdate { at: None, state, cancelled: true, text }).await
+            }
+            Self::Export(options) => export(options).await,
             Self::Delete(named) => act::<StatusPage>(&named, None, "deleted").await,
         }
     }
 }
 
-async fn export(name: &str, folder: &Path, watch: bool) -> Result<()> {
+async fn add_update(named: &Named, body: NewStatusUpdate) -> Result<()> {
     let client = client()?;
-    std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
-    loop {
-        match write_all(&client, name, folder).await {
-            Ok(()) if !watch => {
-                print::line(&format!("{name}: written into {}", folder.display()));
-                return Ok(());
-            }
-            Ok(()) => {}
-            // The files of the last success stay, and show their time.
-            Err(error) if watch => print::line(&format!("{name}: {error:#}")),
-            Err(error) => return Err(error),
-        }
-        tokio::time::sleep(EVERY).await;
-    }
-}
-
-async fn write_all(client: &Client, name: &str, folder: &Path) -> Result<()> {
-    let mut files = vec![
-        (name.to_owned(), "index.html".to_owned()),
-        ("status.css".to_owned(), "status.css".to_owned()),
-        ("status.js".to_owned(), "status.js".to_owned()),
-    ];
-    files.extend(FORMS.map(|form| (format!("{name}{form}"), format!("{name}{form}"))));
-    let mut texts = Vec::new();
-    for (from, to) in files {
-        texts.push((to, client.page(&format!("/status/{from}")).await?));
-    }
-    for (to, text) in texts {
-        // Renaming replaces a file at once, so that no visitor gets half of one.
-        let (draft, file) = (folder.join(format!(".{to}.new")), folder.join(&to));
-        std::fs::write(&draft, text)
-            .and_then(|()| std::fs::rename(&draft, &file))
-            .with_context(|| format!("writing {}", file.display()))?;
-    }
+    let id = find::<StatusPost>(&client, &named.named).await?;
+    client.post::<IgnoredAny>(&format!("{}/{id}/updates", StatusPost::PATH), &body).await?;
+    let done = if body.cancelled { "cancelled" } else { "update added" };
+    print::line(&format!("{}: {done}", named.named));
     Ok(())
 }

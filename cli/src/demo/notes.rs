@@ -36,6 +36,7 @@ pub(super) async fn write(editor: &Client) -> Result<()> {
     let silence = NewSilence {
         comment: "Recommendations move to a new cluster".to_owned(),
         matchers: Matchers { labels: Labels::new(), monitors: vec!["recommendations".to_owned()] },
+        incident_id: None,
         starts_at: None,
         ends_at: Timestamp(now + 2 * DAY_MS),
     };
@@ -47,7 +48,12 @@ async fn describe(editor: &Client, incident: &Incident, resolved_at: Timestamp) 
     let text = "This outage is generated. In a real one, the team keeps its notes here.".to_owned();
     let comments = format!("incidents/{}/comments", incident.id);
     editor.post::<IgnoredAny>(&comments, &NewComment { text }).await?;
-    let update = |at, state, text: &str| NewStatusUpdate { at: Some(at), state, text: text.into() };
+    let update = |at, state, text: &str| NewStatusUpdate {
+        at: Some(at),
+        state,
+        cancelled: false,
+        text: text.into(),
+    };
     let post = NewStatusPost {
         page: STATUS_PAGE.to_owned(),
         kind: PostKind::Incident,

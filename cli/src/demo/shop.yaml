@@ -86,6 +86,14 @@ kind: StatusPage
 name: shop
 title: Example Shop (generated past)
 published: true
+colour: "#4f46e5"
+logo: PHN2ZyB4bWxucz0iaHR0cDovL3d3dy53My5vcmcvMjAwMC9zdmciIHZpZXdCb3g9IjAgMCA0MCA0MCI+PHJlY3Qgd2lkdGg9IjQwIiBoZWlnaHQ9IjQwIiByeD0iOSIgZmlsbD0iIzRmNDZlNSIvPjxwYXRoIGQ9Ik0xMSAxNmgxOGwtMiAxNEgxM3ptNSAwYTQgNiAwIDAgMSA4IDAiIGZpbGw9Im5vbmUiIHN0cm9rZT0iI2ZmZiIgc3Ryb2tlLXdpZHRoPSIyLjYiIHN0cm9rZS1saW5lam9pbj0icm91bmQiLz48L3N2Zz4=
+links: [{ title: Support, url: "https://example.com/support" }]
+maintenance: named
+response_times:
+  - { region: eu-west, label: Europe }
+  - { region: us-east, label: North America }
+  - { region: ap-south, label: Asia }
 groups:
   - name: Shop
     parts:

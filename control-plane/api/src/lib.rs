@@ -37,6 +37,7 @@ pub mod client;
 mod console;
 mod cors;
 pub mod create;
+mod credentials;
 mod documentation;
 mod exchange;
 mod from_stored;
@@ -68,6 +69,7 @@ use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use hyperverge_control_services::auth::access::AccessTokens;
+use hyperverge_control_services::auth::page_guard::PageGuard;
 use hyperverge_control_services::auth::password::Passwords;
 use hyperverge_control_services::auth::recent::RecentPasswords;
 use hyperverge_control_services::auth::throttle::Throttle;
@@ -92,6 +94,7 @@ pub struct Api {
     /// For mails that people request without a session.
     pub(crate) mails: Arc<Throttle>,
     pub(crate) recent_passwords: Arc<RecentPasswords>,
+    page_guard: Arc<PageGuard>,
     agent_packages: Arc<install::PackageFolder>,
     boards: Arc<v1::Boards>,
     converters: Arc<v1::Converters>,
@@ -111,6 +114,7 @@ impl Api {
             scrapes: Arc::default(),
             mails: Arc::default(),
             recent_passwords: Arc::default(),
+            page_guard: Arc::default(),
             agent_packages: Arc::default(),
             boards: Arc::default(),
             converters: Arc::default(),

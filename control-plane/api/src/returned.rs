@@ -62,12 +62,12 @@ pub const MAINTENANCE_WINDOW: Resource = Resource {
 
 pub const STATUS_PAGE: Resource = Resource {
     requests: &["NewStatusPage", "StatusPageChange"],
-    fields: &["source", "created_at", "updated_at", "unknown_monitors"],
+    fields: &["source", "created_at", "updated_at", "unknown_monitors", "password_changed_at"],
     sort: as_sent,
 };
 pub const STATUS_POST: Resource = Resource {
     requests: &["NewStatusPost", "StatusPostChange"],
-    fields: &["created_at", "updated_at"],
+    fields: &["created_at", "updated_at", "from_window"],
     sort: as_sent,
 };
 

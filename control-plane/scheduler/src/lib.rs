@@ -7,6 +7,7 @@
 //!
 //! To add a task, write a file with its round, and add a row to [`table`].
 
+pub mod announcements;
 pub mod capacity;
 pub mod census;
 pub mod certificates;

@@ -3,9 +3,9 @@
 use crate::limits::{CONFIRMATION_POLL, KEYS_POLL, STATUS_PAGE_AGE, TRACE_POLL};
 use crate::task::{OnStop, Pause, Process, Rest, Task, Work};
 use crate::{
-    capacity, census, certificates, channels, compaction, confirmations, correlator, job_reports,
-    keys, latency, liveness, objectives, planner, presence, record, report_mails, retention,
-    secrets, traces, trials, upkeep,
+    announcements, capacity, census, certificates, channels, compaction, confirmations, correlator,
+    job_reports, keys, latency, liveness, objectives, planner, presence, record, report_mails,
+    retention, secrets, traces, trials, upkeep,
 };
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_services::auth::oidc;
@@ -85,6 +85,7 @@ tasks! {
         lease_ms: 60_000;
     CHANNELS = "channels" every seconds(30), rounds!(|it| channels::round(&it.shared, it.shared.run)),
         lease_ms: 60_000;
+    ANNOUNCEMENTS = "announcements" every seconds(15), rounds!(|it| announcements::round(&it.shared));
     /// A round only looks whether a refresh is due. `[secrets] refresh` sets that time and the lease.
     SECRETS = "secrets" every seconds(1), worker!(secrets::LastRefresh),
         on_stop: OnStop::Abandon;

@@ -74,6 +74,14 @@ pub const OUTBOX_COUNT: Duration = Duration::from_secs(10);
 pub const STATUS_PAGE_AGE: Duration = Duration::from_secs(15);
 /// The timeout for building a status page. The page then shows older data.
 pub const STATUS_PAGE_MAKING: Duration = Duration::from_secs(3);
+/// How long the response times of a status page are cached.
+pub const STATUS_TIMES_AGE: Duration = Duration::from_secs(120);
+/// The timeout for reading them. The page then has none.
+pub const STATUS_TIMES_READING: Duration = Duration::from_secs(3);
+/// How long a browser is admitted to a status page after its password was entered.
+pub const STATUS_PASS: Duration = Duration::from_secs(30 * 86_400);
+/// Wrong passwords for one status page from one network, in a minute.
+pub const STATUS_GUESSES: u32 = 10;
 /// Status pages in the memory of a process.
 pub const STATUS_PAGES_KEPT: usize = 1_000;
 /// Results that one backtest reads.

@@ -60,6 +60,8 @@ pub const CHANNELS: i64 = 200;
 pub const ROUTES: i64 = 200;
 /// Status pages of one organisation.
 pub const STATUS_PAGES: i64 = 100;
+/// Earlier addresses of a status page that redirect.
+pub const FORMER_PAGE_NAMES: i64 = 10;
 /// Posts on the status pages of one organisation.
 pub const STATUS_POSTS: i64 = 10_000;
 /// Posts that a status page shows.

@@ -82,8 +82,12 @@ async fn defaults(
 
 fn updates(bodies: Vec<types::NewStatusUpdate>, now: i64) -> Vec<Update> {
     let at = |body: &types::NewStatusUpdate| body.at.map_or(now, |at| at.0);
-    let update =
-        |body: types::NewStatusUpdate| Update { at: at(&body), state: body.state, text: body.text };
+    let update = |body: types::NewStatusUpdate| Update {
+        at: at(&body),
+        state: body.state,
+        text: body.text,
+        cancelled: body.cancelled,
+    };
     let mut updates: Vec<Update> = bodies.into_iter().map(update).collect();
     updates.sort_by_key(|update| update.at);
     updates
@@ -131,7 +135,9 @@ impl View for types::StatusPost {
             starts_at: new.starts_at.map_or(starts_at, |at| at.0),
             ends_at: new.ends_at.map(|at| at.0),
             updates: updates(new.updates, now),
-        };
+            from_window: false,
+        }
+        .normalised();
         let said_at = post.changed_at();
         let row = StoredPost {
             page_id: page.id,
@@ -158,7 +164,8 @@ impl View for types::StatusPost {
             ends_at: change.ends_at.map(|at| at.0).or(post.ends_at),
             updates: change.updates.map_or(post.updates, |sent| updates(sent, now)),
             ..post
-        };
+        }
+        .normalised();
         Ok(Vec::new())
     }
 
@@ -176,7 +183,7 @@ impl View for types::StatusPost {
         let kept = stored.map(|stored| stored.post.parts).unwrap_or_default();
         for (place, name) in row.post.parts.iter().enumerate() {
             if !is_there(name) && !kept.contains(name) {
-                let rule = "names a part that the page does not have";
+                let rule = "names a component that the page does not have";
                 problems.push(FieldProblem::new(format!("parts[{place}]"), rule));
             }
         }
@@ -188,7 +195,8 @@ impl View for types::StatusPost {
         let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::STATUS_PAGES, Vec::new());
         let names: BTreeMap<Uuid, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
-        let update = |Update { at, state, text }| types::StatusUpdate {
+        let update = |Update { at, state, text, cancelled }| types::StatusUpdate {
+            cancelled,
             at: Timestamp(at),
             state: types::Word::Known(state),
             text,
@@ -196,6 +204,7 @@ impl View for types::StatusPost {
         let show = |stored: StoredPost| Self {
             id: stored.post.id,
             incident_id: stored.incident_id,
+            from_window: stored.post.from_window,
             page: names.get(&stored.page_id).cloned().unwrap_or_default(),
             kind: stored.post.kind.into(),
             title: stored.post.title,
@@ -277,7 +286,7 @@ async fn patch(
 }
 
 /// Adds an update to a post, and notifies subscribers. The state `over` moves the post to the past
-/// ones.
+/// ones. With `cancelled`, it cancels planned work.
 #[utoipa::path(post, path = "/status-posts/{id}/updates", tag = "status pages", operation_id = "add_status_update",
     params(("id" = Uuid, Path, description = "The post")),
     request_body = types::NewStatusUpdate, responses((status = 200, body = types::StatusPost)))]
@@ -292,14 +301,16 @@ async fn update(
     let row = STATUS_POSTS.lock(&mut tx, caller.organisation, id).await?;
     let row = row.ok_or_else(|| Problem::not_found(types::StatusPost::NAME))?;
     let now = tx.now().await?;
-    let problems =
-        Update { at: now, state: new.state, text: new.text.clone() }.check("", row.post.kind);
+    let update =
+        Update { at: now, state: new.state, text: new.text.clone(), cancelled: new.cancelled };
+    let problems = update.check("", row.post.kind);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
     let earlier = row.post.updates.iter().map(|update| types::NewStatusUpdate {
         at: Some(Timestamp(update.at)),
         state: update.state,
+        cancelled: update.cancelled,
         text: update.text.clone(),
     });
     let said_at = new.at.map_or(now, |at| at.0);

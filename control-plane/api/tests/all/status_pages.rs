@@ -113,7 +113,7 @@ async fn planned_work_and_past_incidents_are_told_from_what_is_under_way() {
     assert_eq!(post["updates"][0]["state"], "over");
     let html = app.get("/status/acme", "").await.expect(200).text;
     let place = |text: &str| html.find(text).unwrap_or_else(|| panic!("{text}: {html}"));
-    assert!(place("Everything is up") < place("Planned</h2>"));
+    assert!(place("Everything is up") < place("Planned work</h2>"));
     assert!(place("Database move") < place("Past incidents"));
     assert!(place("Past incidents") < place("It is fast again."));
 }

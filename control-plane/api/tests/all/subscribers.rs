@@ -67,6 +67,13 @@ async fn write(app: &App, owner: &str, title: &str) -> Value {
     app.post("/api/v1/status-posts", owner, post).await.expect(201).json()
 }
 
+async fn cancel_work(app: &App, owner: &str) {
+    let post = json!({ "page": "shop", "kind": "maintenance", "title": "Move",
+        "starts_at": "2998-01-01T00:00:00Z", "ends_at": "2998-01-01T02:00:00Z",
+        "updates": [{ "state": "over", "cancelled": true, "text": "Not this year." }] });
+    app.post("/api/v1/status-posts", owner, post).await.expect(201);
+}
+
 #[tokio::test]
 async fn a_visitor_confirms_hears_of_posts_and_leaves_with_one_request() {
     let mut server = SmtpServer::start().await;
@@ -111,6 +118,9 @@ async fn a_visitor_confirms_hears_of_posts_and_leaves_with_one_request() {
     );
     assert!(notified.html.contains(r#"href="https://a.example/why">Why</a>"#), "{}", notified.html);
 
+    cancel_work(&app, &owner).await;
+    assert_eq!(header(&server.next().await, "subject"), format!("{TITLE}: Move. Cancelled"));
+
     // As a mail program does it for its user.
     let leave = link(header(&notified, "list-unsubscribe"), "/unsubscribe/");
     assert!(app.get(&leave, "").await.expect(200).text.contains("<button>Unsubscribe"));
@@ -142,6 +152,8 @@ async fn a_webhook_gets_the_same_as_json() {
     );
     assert_eq!(notified["update"], json!({ "state": "looking", "text": "We look\nat <it>." }));
     assert_eq!(notified["post"]["title"], "Search is slow");
+    cancel_work(&app, &owner).await;
+    assert_eq!(arrived(&receiver, 2).await["update"]["cancelled"], true);
     press(&app, &link(notified["unsubscribe_url"].as_str().unwrap(), "/unsubscribe/"), "")
         .await
         .expect(200);

@@ -1,6 +1,8 @@
 //! The configuration of a status page.
 
-use super::{Appearance, check_line};
+use super::{
+    Appearance, MaintenanceNotice, PagePassword, PublicRegion, check_line, response_times,
+};
 use crate::words::words;
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::problem::FieldProblem;
@@ -20,19 +22,24 @@ pub const NETWORKS: usize = 50;
 pub const TITLE_CHARS: usize = 100;
 
 /// A status page.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StatusPage {
     /// The last part of its address.
     pub name: String,
     pub title: String,
-    /// Everybody can see it.
+    /// Visitors can see it.
     pub published: bool,
     /// A host name that shows only this page.
     pub host: Option<String>,
     /// The networks that can see it. Empty: everybody can.
     pub networks: Vec<Cidr>,
+    pub password: Option<PagePassword>,
+    /// The parts without a group. They come first.
+    pub ungrouped: Vec<Part>,
     pub groups: Vec<Group>,
     pub appearance: Appearance,
+    pub response_times: Vec<PublicRegion>,
+    pub maintenance: MaintenanceNotice,
 }
 
 /// Parts under one heading.
@@ -70,7 +77,34 @@ words!(
 
 impl StatusPage {
     pub fn parts(&self) -> impl Iterator<Item = &Part> {
-        self.groups.iter().flat_map(|group| &group.parts)
+        self.ungrouped.iter().chain(self.groups.iter().flat_map(|group| &group.parts))
+    }
+
+    pub fn parts_mut(&mut self) -> impl Iterator<Item = &mut Part> {
+        self.ungrouped.iter_mut().chain(self.groups.iter_mut().flat_map(|group| &mut group.parts))
+    }
+
+    /// Each part with its field in a request.
+    pub fn part_fields(&self) -> impl Iterator<Item = (String, &Part)> {
+        let groups = self.groups.iter().enumerate();
+        let groups = groups.map(|(place, group)| (format!("groups[{place}]."), &group.parts));
+        [(String::new(), &self.ungrouped)].into_iter().chain(groups).flat_map(|(at, parts)| {
+            parts.iter().enumerate().map(move |(place, part)| (format!("{at}parts[{place}]"), part))
+        })
+    }
+
+    /// The groups, after one without a name that has the other parts. Older versions read this form.
+    pub fn sections(&self) -> Vec<Group> {
+        let first = Group { name: String::new(), parts: self.ungrouped.clone() };
+        let first = Some(first).filter(|first| !first.parts.is_empty());
+        first.into_iter().chain(self.groups.iter().cloned()).collect()
+    }
+
+    /// The reverse of [`Self::sections`].
+    pub fn with_sections(self, sections: Vec<Group>) -> Self {
+        let (unnamed, groups): (Vec<_>, _) =
+            sections.into_iter().partition(|it| it.name.is_empty());
+        Self { ungrouped: unnamed.into_iter().flat_map(|it| it.parts).collect(), groups, ..self }
     }
 
     /// The names of the monitors of all its parts.
@@ -111,25 +145,26 @@ impl StatusPage {
             problems.push(FieldProblem::new("groups", format!("must be at most {GROUPS}")));
         }
         if self.parts().count() > PARTS {
-            problems.push(FieldProblem::new("groups", format!("must have at most {PARTS} parts")));
+            let field = if self.groups.is_empty() { "parts" } else { "groups" };
+            problems
+                .push(FieldProblem::new(field, format!("must have at most {PARTS} components")));
+        }
+        for (place, group) in self.groups.iter().enumerate() {
+            check_line(&format!("groups[{place}].name"), &group.name, &mut problems);
         }
         let mut names = BTreeSet::new();
-        for (place, group) in self.groups.iter().enumerate() {
-            let at = format!("groups[{place}]");
-            check_line(&format!("{at}.name"), &group.name, &mut problems);
-            for (place, part) in group.parts.iter().enumerate() {
-                let at = format!("{at}.parts[{place}]");
-                check_line(&format!("{at}.name"), &part.name, &mut problems);
-                if !names.insert(&part.name) {
-                    let rule = "is the name of another part of this page";
-                    problems.push(FieldProblem::new(format!("{at}.name"), rule));
-                }
-                if part.monitors.len() > PART_MONITORS {
-                    let rule = format!("must be at most {PART_MONITORS}");
-                    problems.push(FieldProblem::new(format!("{at}.monitors"), rule));
-                }
+        for (at, part) in self.part_fields() {
+            check_line(&format!("{at}.name"), &part.name, &mut problems);
+            if !names.insert(&part.name) {
+                let rule = "is the name of another component of this page";
+                problems.push(FieldProblem::new(format!("{at}.name"), rule));
+            }
+            if part.monitors.len() > PART_MONITORS {
+                let rule = format!("must be at most {PART_MONITORS}");
+                problems.push(FieldProblem::new(format!("{at}.monitors"), rule));
             }
         }
+        response_times::check(&self.response_times, &mut problems);
         problems
     }
 }

@@ -24,6 +24,8 @@ pub struct Post {
     pub ends_at: Option<i64>,
     /// In order.
     pub updates: Vec<Update>,
+    /// It announces an occurrence of a repeating maintenance window.
+    pub from_window: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +48,9 @@ pub struct Update {
     pub at: i64,
     pub state: PostState,
     pub text: String,
+    /// With `over`: the work does not take place. It is no state, because older clients know all states.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cancelled: bool,
 }
 
 /// The progress of an incident or of planned work.
@@ -71,8 +76,7 @@ words!(
 );
 
 impl PostState {
-    /// What visitors read.
-    pub fn label(self) -> &'static str {
+    fn label(self) -> &'static str {
         match self {
             Self::Planned => "Planned",
             Self::UnderWay => "Under way",
@@ -93,6 +97,19 @@ impl PostState {
 }
 
 impl Post {
+    /// Marks planned work as cancelled if it was over before it began.
+    pub fn normalised(mut self) -> Self {
+        let (began_at, is_work) = (self.began_at(), self.kind == PostKind::Maintenance);
+        for update in &mut self.updates {
+            update.cancelled |= is_work && update.state == PostState::Over && update.at < began_at;
+        }
+        self
+    }
+
+    pub fn is_cancelled(&self) -> bool {
+        self.updates.iter().any(|update| update.cancelled)
+    }
+
     /// When it began, ms. Work can begin earlier than planned.
     pub fn began_at(&self) -> i64 {
         let early = self.updates.iter().filter(|update| update.state == PostState::UnderWay);
@@ -141,6 +158,11 @@ impl Post {
 }
 
 impl Update {
+    /// What visitors read as its state.
+    pub fn label(&self) -> &'static str {
+        if self.cancelled { "Cancelled" } else { self.state.label() }
+    }
+
     /// Every rule that it breaks in a post of this kind.
     pub fn check(&self, at: &str, kind: PostKind) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
@@ -150,6 +172,10 @@ impl Update {
                 PostKind::Maintenance => "must be planned, under_way or over",
             };
             problems.push(FieldProblem::new(format!("{at}state"), rule));
+        }
+        if self.cancelled && (kind, self.state) != (PostKind::Maintenance, PostState::Over) {
+            let rule = "is only for planned work, with the state over";
+            problems.push(FieldProblem::new(format!("{at}cancelled"), rule));
         }
         let is_text = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t');
         let length = self.text.chars().count();

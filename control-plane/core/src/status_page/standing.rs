@@ -75,8 +75,10 @@ pub struct Standing {
     pub state: PartState,
     /// A sentence that sums up the page.
     pub headline: String,
+    /// The parts without a group have one with an empty name.
     pub groups: Vec<(String, Vec<PartStanding>)>,
     pub under_way: Vec<Post>,
+    /// Cancelled work stays here until its time has passed.
     pub planned: Vec<Post>,
     /// The newest first.
     pub past: Vec<Post>,
@@ -92,9 +94,9 @@ impl Standing {
     ) -> impl Iterator<Item = (&'a Post, Range<i64>)> {
         let first = part.days.first().map_or(self.at, |day| day.begins_at);
         let posts = self.under_way.iter().chain(&self.past);
-        posts.filter(|post| post.parts.contains(&part.name)).filter_map(move |post| {
+        let posts = posts.filter(|post| post.parts.contains(&part.name) && !post.is_cancelled());
+        posts.filter_map(move |post| {
             let start = post.began_at();
-            // Work that was called off ended before it began.
             let end = Some(post.over_at(self.at).unwrap_or(self.at)).filter(|end| *end >= start)?;
             let day = |at: i64| (at - first).div_euclid(DAY_MS);
             Some((post, day(start)..day((end - 1).max(start)) + 1))
@@ -111,8 +113,9 @@ pub fn standing(
 ) -> Standing {
     let (under_way, others): (Vec<_>, Vec<_>) =
         posts.into_iter().partition(|post| post.is_under_way(now));
-    let (mut past, mut planned): (Vec<_>, Vec<_>) =
-        others.into_iter().partition(|post| post.over_at(now).is_some());
+    let (mut planned, mut past): (Vec<_>, Vec<_>) = others.into_iter().partition(|post| {
+        post.over_at(now).is_none() || (post.is_cancelled() && post.ends_at > Some(now))
+    });
     past.sort_by_key(|post| std::cmp::Reverse(post.starts_at));
     planned.sort_by_key(|post| post.starts_at);
     let part = |part: &super::Part| {
@@ -120,8 +123,10 @@ pub fn standing(
             part.monitors.iter().filter_map(|name| monitors.get(name)).collect();
         let seen: Vec<&MonitorFacts> = all.iter().copied().filter(|one| !one.is_deleted).collect();
         let has_lost = seen.len() < part.monitors.len();
+        // A window counts through the monitors that it covers, so that it hides no outage of another.
         let is_in = |kind| {
-            under_way.iter().any(|post| post.kind == kind && post.parts.contains(&part.name))
+            let mut written = under_way.iter().filter(|post| !post.from_window);
+            written.any(|post| post.kind == kind && post.parts.contains(&part.name))
         };
         let state = match part.state {
             PartWord::Up => PartState::Up,
@@ -149,7 +154,7 @@ pub fn standing(
     };
     let parts = |group: &super::Group| group.parts.iter().map(part).collect();
     let groups: Vec<(String, Vec<PartStanding>)> =
-        page.groups.iter().map(|group| (group.name.clone(), parts(group))).collect();
+        page.sections().iter().map(|group| (group.name.clone(), parts(group))).collect();
     let (state, headline) = headline(&groups, &under_way);
     Standing {
         title: page.title.clone(),
@@ -189,7 +194,9 @@ fn headline(groups: &[(String, Vec<PartStanding>)], under_way: &[Post]) -> (Part
         [] => None,
         [one] => Some((state, format!("{one} is {state}"))),
         [one, other] => Some((state, format!("{one} and {other} are {state}"))),
-        some => Some((state, format!("{} of {} parts are {state}", some.len(), parts().count()))),
+        some => {
+            Some((state, format!("{} of {} components are {state}", some.len(), parts().count())))
+        }
     };
     // An incident may be about something that has no part.
     let incident = under_way.iter().find(|post| post.kind == PostKind::Incident);
@@ -212,7 +219,7 @@ fn without_trouble(parts: &[&PartStanding]) -> (PartState, String) {
         [] => return (PartState::Up, "Everything is up".to_owned()),
         [one] => (*one).to_owned(),
         [one, other] => format!("{one} and {other}"),
-        some => format!("{} of {} parts", some.len(), parts.len()),
+        some => format!("{} of {} components", some.len(), parts.len()),
     };
     (PartState::Unknown, format!("There is no data for {names}"))
 }
@@ -248,15 +255,7 @@ mod tests {
         };
         let parts = vec![part("Shop", &["a", "b"], state), part("Mail", &[], PartWord::Automatic)];
         let groups = vec![Group { name: "All".into(), parts }];
-        StatusPage {
-            name: "acme".into(),
-            title: "Acme".into(),
-            published: true,
-            host: None,
-            networks: Vec::new(),
-            appearance: Default::default(),
-            groups,
-        }
+        StatusPage { name: "acme".into(), title: "Acme".into(), groups, ..StatusPage::default() }
     }
 
     #[test]
@@ -285,7 +284,8 @@ mod tests {
             parts: parts.iter().map(|part| (*part).to_owned()).collect(),
             starts_at: NOW - 60_000,
             ends_at: (kind == PostKind::Maintenance).then_some(NOW + 60_000),
-            updates: vec![Update { at: NOW - 50_000, state, text: "x".into() }],
+            updates: vec![Update { at: NOW - 50_000, state, text: "x".into(), cancelled: false }],
+            from_window: false,
         }
     }
 
@@ -338,6 +338,14 @@ mod tests {
         let work = post(PostKind::Maintenance, &["Mail"], PostState::Planned);
         let standing = now(&page, up(), vec![work]);
         assert_eq!(standing.headline, "Mail: planned work is under way");
+    }
+
+    #[test]
+    fn announced_window_hides_no_outage_of_another_monitor() {
+        let work = post(PostKind::Maintenance, &["Shop"], PostState::Planned);
+        let posts = vec![Post { from_window: true, ..work }];
+        let shown = now(&page(PartWord::Automatic), facts(Verdict::Down, NOW - DAY_MS), posts);
+        assert_eq!(shown.headline, "Shop is disrupted");
     }
 
     #[test]

@@ -39,7 +39,7 @@ pub fn reported_update(post: &Post, said_at: i64) -> Option<&Update> {
 pub fn letter(page: &StatusPage, post: &Post, said_at: i64, public_url: &str) -> Message {
     let update = reported_update(post, said_at);
     let state = match (update, post.kind) {
-        (Some(update), _) => update.state.label(),
+        (Some(update), _) => update.label(),
         (None, PostKind::Incident) => "Incident",
         (None, PostKind::Maintenance) => "Planned",
     };
@@ -50,7 +50,9 @@ pub fn letter(page: &StatusPage, post: &Post, said_at: i64, public_url: &str) ->
     let (begin, end) = (utc(post.starts_at), post.ends_at.map(utc));
     facts.push(match (post.kind, end) {
         (PostKind::Maintenance, Some(end)) => {
-            Fact { label: "When", text: format!("{begin} to {end}") }
+            let label =
+                if update.is_some_and(|it| it.cancelled) { "Was planned for" } else { "When" };
+            Fact { label, text: format!("{begin} to {end}") }
         }
         _ => Fact { label: "Since", text: begin },
     });

@@ -14,6 +14,7 @@ pub mod access;
 pub mod methods;
 pub mod oidc;
 pub mod opaque;
+pub mod page_guard;
 pub mod password;
 pub mod recent;
 pub mod throttle;

@@ -44,7 +44,13 @@ pub struct Passwords {
 impl Default for Passwords {
     fn default() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let turns = cores.min(limits::PARALLEL_PASSWORD_HASHES);
+        Self::with_turns(cores.min(limits::PARALLEL_PASSWORD_HASHES))
+    }
+}
+
+impl Passwords {
+    /// With a queue of its own, in which so many hashes run at once.
+    pub(super) fn with_turns(turns: usize) -> Self {
         Self {
             turns: Arc::new(Semaphore::new(turns)),
             known_turns: Arc::new(Semaphore::new(limits::KNOWN_ADDRESS_HASHES)),

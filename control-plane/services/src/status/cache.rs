@@ -2,6 +2,7 @@
 //! many visitors it has.
 
 use super::own_host::Hosts;
+use super::response_times::KeptTimes;
 use super::{Form, PagePolicy, facts, feed, html};
 use crate::limits::{STATUS_PAGE_AGE, STATUS_PAGE_MAKING, STATUS_PAGES_KEPT};
 use bytes::Bytes;
@@ -17,23 +18,32 @@ use std::collections::HashMap;
 use std::io::Write;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Instant;
+use uuid::Uuid;
 
 /// A rendered page.
 #[derive(Debug)]
 pub struct Made {
+    pub id: Uuid,
     pub page: StatusPage,
     pub policy: PagePolicy,
     /// Changes whenever the content does.
     pub tag: String,
     /// In the order of [`Form::ALL`], each plain and compressed.
     forms: Vec<(Bytes, Bytes)>,
+    times: KeptTimes,
 }
 
 impl Made {
-    fn new(page: StatusPage, standing: &Standing, public_url: &str) -> Self {
+    fn new(
+        id: Uuid,
+        page: StatusPage,
+        standing: &Standing,
+        times: KeptTimes,
+        public_url: &str,
+    ) -> Self {
         let forms = Form::ALL.map(|(form, _, _)| match form {
-            Form::Html => html::page(&page, standing, public_url),
-            Form::Json => feed::json(standing),
+            Form::Html => html::page(&page, (standing, &times.parts), public_url),
+            Form::Json => feed::json(standing, &times.parts),
             Form::Atom => feed::atom(&page.url(public_url), standing),
             Form::Badge => feed::badge(standing),
             Form::Shields => feed::shields(standing),
@@ -41,7 +51,9 @@ impl Made {
         let tag = format!("\"{}\"", hex::encode(&Sha256::digest(&forms[0])[..8]));
         Self {
             policy: PagePolicy::of(&page.appearance),
+            id,
             page,
+            times,
             tag,
             forms: forms.into_iter().map(|text| (text.clone().into(), packed(&text))).collect(),
         }
@@ -81,8 +93,8 @@ pub struct PageCache {
 }
 
 impl PageCache {
-    /// The page with this name, if it is published. Returns the last version if the database is not
-    /// available.
+    /// The page that has or had this name, if it is published. Returns the last version if the
+    /// database is not available.
     pub async fn get(
         &self,
         store: &Store,
@@ -106,10 +118,7 @@ impl PageCache {
         if let Some((made, _)) = entry.last().filter(|(_, at)| is_fresh(*at)) {
             return Ok(made);
         }
-        let made = tokio::time::timeout(STATUS_PAGE_MAKING, make(store, server, name)).await;
-        let made = match made
-            .unwrap_or_else(|_| Err(StoreError::NoServer("no answer in time".to_owned())))
-        {
+        let made = match make(store, server, name, entry.last().and_then(|(made, _)| made)).await {
             Ok(made) => made,
             Err(error) => match entry.last() {
                 Some((old, _)) => {
@@ -168,9 +177,15 @@ async fn make(
     store: &Store,
     server: &ServerSettings,
     name: &str,
+    last: Option<Arc<Made>>,
 ) -> Result<Option<Arc<Made>>, StoreError> {
-    let found = facts::standing_of(store, name).await?;
-    Ok(found.map(|(page, standing)| {
-        Arc::new(Made::new(server.served(&page), &standing, &server.public_url))
-    }))
+    let found = tokio::time::timeout(STATUS_PAGE_MAKING, facts::standing_of(store, name)).await;
+    let found = found.map_err(|_| StoreError::NoServer("no answer in time".to_owned()))??;
+    let Some((organisation, stored, standing)) = found else { return Ok(None) };
+    let times = match last.filter(|last| last.times.fit(&stored)) {
+        Some(last) => last.times.clone(),
+        None => KeptTimes::read(store, organisation, &stored).await,
+    };
+    let page = server.served(&stored.page);
+    Ok(Some(Arc::new(Made::new(stored.id, page, &standing, times, &server.public_url))))
 }

@@ -1,26 +1,60 @@
 //! Reads the data of a status page from the database.
 
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::status_page::{DAYS, MonitorFacts, Standing, StatusPage, standing};
+use hyperverge_control_core::status_page::{
+    DAYS, MonitorFacts, RegionTimes, ResponseTimes, Standing, StatusPage, TIMED_PARTS, standing,
+};
 use hyperverge_control_store::incidents::{self, Incident};
-use hyperverge_control_store::{Store, StoreError, Tx, monitors, pasts, states, status_pages};
+use hyperverge_control_store::series::{self, Series};
+use hyperverge_control_store::status_pages::{self, StoredPage};
+use hyperverge_control_store::{Store, StoreError, Tx, charts, monitors, pasts, states};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
 const DAY_MS: i64 = 86_400_000;
+const HALF_HOUR_MS: i64 = DAY_MS / 48;
 
-/// The published page with this name, and its present state.
+/// The published page that has or had this name, with its organisation and its present state.
 pub(super) async fn standing_of(
     store: &Store,
     name: &str,
-) -> Result<Option<(StatusPage, Standing)>, StoreError> {
+) -> Result<Option<(Uuid, StoredPage, Standing)>, StoreError> {
     let mut tx = store.read().await?;
-    let found = status_pages::by_name(&mut tx, name).await?;
-    let Some((organisation, stored)) = found.filter(|(_, stored)| stored.page.published) else {
+    let Some((organisation, stored)) = status_pages::at_address(&mut tx, name).await? else {
         return Ok(None);
     };
     let standing = now(&mut tx, organisation, (&stored.page, Some(stored.id))).await?;
-    Ok(Some((stored.page, standing)))
+    Ok(Some((organisation, stored, standing)))
+}
+
+/// The response times of the first monitor of each part. No name of a region leaves this function.
+pub(super) async fn response_times(
+    tx: &mut Tx,
+    organisation: Uuid,
+    page: &StatusPage,
+) -> Result<ResponseTimes, StoreError> {
+    let firsts = page.parts().filter_map(|part| Some((&part.name, part.monitors.first()?)));
+    let firsts: Vec<_> = firsts.take(TIMED_PARTS).collect();
+    let names = firsts.iter().map(|(_, monitor)| (*monitor).clone()).collect();
+    let ids = monitors::ids_of(tx, organisation, names).await?;
+    let all = series::of_monitors(tx, organisation, ids.values().copied().collect()).await?;
+    let from = (tx.now().await? / HALF_HOUR_MS + 1) * HALF_HOUR_MS - DAY_MS;
+    let mut found = ResponseTimes::new();
+    for (part, monitor) in firsts {
+        for public in &page.response_times {
+            let is_it = |it: &&Series| {
+                ids.get(monitor) == Some(&it.monitor_id) && it.region == public.region
+            };
+            let Some(one) = all.iter().find(is_it) else { continue };
+            let chart = charts::chart(tx, one, from * 1_000, HALF_HOUR_MS * 1_000, 48).await?;
+            let half_hours = Vec::from_iter(chart.points().into_iter().map(|point| point.p50));
+            if half_hours.iter().any(Option::is_some) {
+                let times = RegionTimes { label: public.label.clone(), half_hours };
+                found.entry(part.clone()).or_default().push(times);
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// The present state of a page. The posts come from the stored page, if there is one.

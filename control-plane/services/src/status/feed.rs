@@ -2,12 +2,16 @@
 
 use super::html::rfc3339;
 use hyperverge_api_types::CorrectedSpan;
-use hyperverge_control_core::status_page::{PartStanding, PartState, Post, Standing, markdown};
+use hyperverge_control_core::status_page::{
+    PartStanding, PartState, Post, RegionTimes, ResponseTimes, Standing, Update, markdown,
+};
 use maud::{PreEscaped, html};
 use serde_json::{Value, json};
 
-pub(super) fn json(standing: &Standing) -> String {
-    let parts = |parts: &Vec<PartStanding>| -> Value { parts.iter().map(part).collect() };
+pub(super) fn json(standing: &Standing, times: &ResponseTimes) -> String {
+    let parts = |parts: &Vec<PartStanding>| -> Value {
+        parts.iter().map(|one| part(one, times.get(&one.name))).collect()
+    };
     let groups = standing.groups.iter();
     let posts = [&standing.under_way, &standing.planned, &standing.past].into_iter().flatten();
     let page = json!({
@@ -21,21 +25,41 @@ pub(super) fn json(standing: &Standing) -> String {
     page.to_string()
 }
 
-fn part(one: &PartStanding) -> Value {
+fn part(one: &PartStanding, times: Option<&Vec<RegionTimes>>) -> Value {
     let mut part = json!({ "name": one.name, "state": one.state, "uptime": one.uptime });
     if !one.corrections.is_empty() {
         part["measured_uptime"] = json!(one.measured_uptime);
         part["corrections"] =
             one.corrections.iter().map(|it| json!(CorrectedSpan::from(it))).collect();
     }
+    if let Some(regions) = times {
+        part["response_times"] = regions.iter().map(region).collect();
+    }
     part
+}
+
+fn region(times: &RegionTimes) -> Value {
+    let ms = |us: Option<i64>| us.map(|us| (us / 100) as f64 / 10.0);
+    let half_hours = Vec::from_iter(times.half_hours.iter().copied().map(ms));
+    json!({ "label": times.label, "median_ms": ms(times.median()), "half_hours_ms": half_hours })
+}
+
+/// An update for programs, without its time.
+pub(crate) fn update(update: &Update) -> Value {
+    let mut shown = json!({ "state": update.state, "text": update.text });
+    if update.cancelled {
+        shown["cancelled"] = true.into();
+    }
+    shown
 }
 
 /// A post in the JSON for programs.
 pub(crate) fn post(post: &Post, now: i64) -> Value {
-    let updates = post.updates.iter().map(
-        |update| json!({ "at": rfc3339(update.at), "state": update.state, "text": update.text }),
-    );
+    let updates = post.updates.iter().map(|one| {
+        let mut shown = update(one);
+        shown["at"] = rfc3339(one.at).into();
+        shown
+    });
     json!({
         "id": post.id,
         "kind": post.kind,
@@ -64,7 +88,7 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
             @for post in posts {
                 entry {
                     id { "urn:uuid:" (post.id) }
-                    title { (post.title) }
+                    title { @if post.is_cancelled() { "Cancelled: " } (post.title) }
                     published { (rfc3339(post.starts_at)) }
                     updated { (rfc3339(post.changed_at())) }
                     link href={ (url) "#post-" (post.id) } {}
@@ -82,7 +106,7 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
 fn content(post: &Post) -> String {
     let content = html! {
         @for update in post.updates.iter().rev() {
-            p { (rfc3339(update.at)) " " b { (update.state.label()) "." } }
+            p { (rfc3339(update.at)) " " b { (update.label()) "." } }
             (PreEscaped(markdown::html(&update.text)))
         }
     };

@@ -1,8 +1,8 @@
 //! The HTML page. It is complete without scripts.
 
-use super::{corrections, policy, post_marks};
+use super::{bar, corrections, policy, posts, response_times};
 use hyperverge_control_core::status_page::{
-    DAYS, Day, PartStanding, PartState, Post, PostKind, Standing, StatusPage, Update, markdown,
+    PartStanding, PartState, ResponseTimes, Standing, StatusPage,
 };
 use hyperverge_protocol::date::utc;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -16,7 +16,11 @@ pub(super) fn moment(ms: i64, format: &str) -> Markup {
     html! { time datetime=(rfc3339(ms)) { (utc(ms).strftime(format)) } }
 }
 
-pub(super) fn page(page: &StatusPage, standing: &Standing, public_url: &str) -> String {
+pub(super) fn page(
+    page: &StatusPage,
+    (standing, times): (&Standing, &ResponseTimes),
+    public_url: &str,
+) -> String {
     let name = &page.name;
     let Standing { title, state, headline, groups, under_way, planned, past, at } = standing;
     let page = html! {
@@ -33,21 +37,23 @@ pub(super) fn page(page: &StatusPage, standing: &Standing, public_url: &str) -> 
                 script src="status.js" defer {}
             }
             body {
-                (grid())
+                (bar::grid())
                 (header(page, public_url))
                 main {
-                    h1 class=(state) { (mark(*state)) (headline) }
-                    p class="quiet" { "As of " (moment(*at, "%-d %b %Y, %H:%M UTC")) }
-                    @for post in under_way { (full(post)) }
+                    div class={ "banner " (state) } {
+                        (mark(*state))
+                        div { h1 { (headline) } p { "As of " (moment(*at, "%-d %b %Y, %H:%M UTC")) } }
+                    }
+                    @for post in under_way { (posts::full(post)) }
+                    @if !planned.is_empty() { (posts::list("Planned work", planned, *at)) }
                     @for (name, parts) in groups {
-                        section { h2 { (name) } ul { @for one in parts { li { (part(standing, one)) } } } }
+                        section {
+                            @if !name.is_empty() { h2 { (name) } } @else if !planned.is_empty() { h2 { "Components" } }
+                            ul class="card" { @for one in parts { li { (part(standing, one)) } } }
+                        }
                     }
-                    @if !planned.is_empty() {
-                        section { h2 { "Planned" } ul { @for post in planned { li { (brief(post, *at)) } } } }
-                    }
-                    @if !past.is_empty() {
-                        section { h2 { "Past incidents" } ul { @for post in past { li { (brief(post, *at)) } } } }
-                    }
+                    (response_times::section(page, times))
+                    @if !past.is_empty() { (posts::list("Past incidents", past, *at)) }
                 }
                 footer {
                     a target="_top" href=(format!("{name}.atom")) { "Atom feed" }
@@ -73,12 +79,6 @@ fn header(page: &StatusPage, public_url: &str) -> Markup {
     }
 }
 
-/// The background of the days, which every part uses.
-fn grid() -> Markup {
-    let days: String = (0..DAYS).map(|day| format!("M{} 0h3v20h-3z", day * 4)).collect();
-    html! { svg class="defs" aria-hidden="true" { defs { path id="days" d=(days) {} } } }
-}
-
 fn mark(state: PartState) -> Markup {
     let shape = match state {
         PartState::Up => "M8 13l3 3 6-7",
@@ -91,106 +91,14 @@ fn mark(state: PartState) -> Markup {
 }
 
 fn part(standing: &Standing, one: &PartStanding) -> Markup {
-    let uptime = one.uptime.map(percent);
     html! {
-        div class="part" { (mark(one.state)) b { (one.name) } span class=(one.state) { (one.state.label()) } }
-        @if let Some(uptime) = uptime {
-            svg class="days" viewBox="0 0 359 20" preserveAspectRatio="none" role="img"
-                aria-label=(format!("{uptime} up in {DAYS} days")) { use href="#days" {} (strip(&one.days)) }
-            (post_marks::marks(standing, one))
-            div class="legend" { span { (DAYS) " days ago" } span { (uptime) } span { "today" } }
-        }
+        div class="part" { b { (one.name) } span class={ "state " (one.state) } { (mark(one.state)) (one.state.label()) } }
+        (bar::days(standing, one))
         (corrections::details(one))
     }
-}
-
-/// The days with problems. Several days without data form one bar.
-fn strip(days: &[Day]) -> Markup {
-    let mut bars = String::new();
-    let mut bar = |kind: &str, day: usize, width: usize, share: f64| {
-        // At least 2 high, so that it stays visible.
-        let height = (share * 20.0).clamp(2.0, 20.0);
-        let (x, y) = (day * 4, 20.0 - height);
-        bars += &format!(
-            r#"<rect class="{kind}" x="{x}" y="{y:.0}" width="{width}" height="{height:.0}"/>"#
-        );
-    };
-    let mut first = None;
-    for (place, day) in days.iter().enumerate() {
-        if day.is_unknown {
-            first.get_or_insert(place);
-            continue;
-        }
-        if let Some(first) = first.take() {
-            bar("none", first, (place - first) * 4, 1.0);
-        }
-        if day.degraded > 0.0 {
-            bar("degraded", place, 3, day.down + day.degraded);
-        }
-        if day.down > 0.0 {
-            bar("down", place, 3, day.down);
-        }
-    }
-    if let Some(first) = first {
-        bar("none", first, (days.len() - first) * 4, 1.0);
-    }
-    PreEscaped(bars)
 }
 
 /// Rounds down, so that 100 % means never down.
 pub(super) fn percent(share: f64) -> String {
     hyperverge_control_core::time_text::percent(share, 2)
-}
-
-fn full(post: &Post) -> Markup {
-    let kind = post.kind.as_str();
-    html! {
-        article class=(kind) id={ "post-" (post.id) } {
-            h2 { (post.title) }
-            p class="quiet" {
-                "Since " (moment(post.starts_at, "%-d %b, %H:%M UTC"))
-                @if let (PostKind::Maintenance, Some(end)) = (post.kind, post.ends_at) { ", until " (moment(end, "%-d %b, %H:%M UTC")) }
-                @if !post.parts.is_empty() { ". " (post.parts.join(", ")) }
-            }
-            @for update in post.updates.iter().rev() { (news(update)) }
-        }
-    }
-}
-
-fn brief(post: &Post, now: i64) -> Markup {
-    let end = post.over_at(now).or(post.ends_at);
-    let lasted = end.map(|end| in_words(end - post.starts_at));
-    html! {
-        details {
-            summary {
-                (moment(post.starts_at, "%-d %b")) b { (post.title) }
-                @if let Some(lasted) = lasted { span class="quiet" { (lasted) } }
-            }
-            // Browsers open the details for a link to something within them.
-            p class="quiet" id={ "post-" (post.id) } {
-                (moment(post.starts_at, "%-d %b, %H:%M UTC"))
-                @if let Some(end) = end { " to " (moment(end, "%-d %b, %H:%M UTC")) }
-                @if !post.parts.is_empty() { ". " (post.parts.join(", ")) }
-            }
-            @for update in &post.updates { (news(update)) }
-        }
-    }
-}
-
-fn news(update: &Update) -> Markup {
-    html! {
-        div class="update" {
-            p { b { (update.state.label()) "." } " " (moment(update.at, "%-d %b, %H:%M UTC")) }
-            (PreEscaped(markdown::html(&update.text)))
-        }
-    }
-}
-
-fn in_words(ms: i64) -> String {
-    let minutes = ms.max(0) / 60_000;
-    match (minutes / 1_440, minutes / 60 % 24, minutes % 60) {
-        (0, 0, minutes) => format!("{minutes} min"),
-        (0, hours, minutes) => format!("{hours} h {minutes} min"),
-        (days, hours, _) => format!("{days} d {hours} h"),
-    }
 }

@@ -1,6 +1,7 @@
 //! Renders public status pages in all their forms, and caches them in memory. `pages/status/`
 //! serves them.
 
+mod bar;
 mod cache;
 mod corrections;
 mod facts;
@@ -9,9 +10,11 @@ mod html;
 mod own_host;
 mod policy;
 mod post_marks;
+mod posts;
+mod response_times;
 
 pub(crate) use cache::PageCache;
-pub(crate) use feed::post as post_for_programs;
+pub(crate) use feed::{post as post_for_programs, update as update_for_programs};
 pub use own_host::at_own_host;
 pub use policy::PagePolicy;
 
@@ -55,5 +58,6 @@ pub async fn preview(
     let stored = status_pages::by_name(tx, &page.name).await?;
     let stored = stored.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
     let standing = facts::now(tx, organisation, (page, stored)).await?;
-    Ok(html::page(page, &standing, public_url))
+    let times = facts::response_times(tx, organisation, page).await?;
+    Ok(html::page(page, (&standing, &times), public_url))
 }

@@ -18,7 +18,7 @@ use http::Uri;
 use http::header::HOST;
 use http::uri::PathAndQuery;
 use hyperverge_control_base::settings::ServerSettings;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 /// A path without a page.
 const NOWHERE: &str = "/status/-";
@@ -29,8 +29,8 @@ const OTHER_PATHS: [&str; 3] = ["/metrics", "/monitors", "/ui"];
 /// The host names of pages.
 #[derive(Debug, Default)]
 pub(super) struct Hosts {
-    /// The names of the pages, by host.
-    pub(super) pages: HashMap<String, String>,
+    /// The names of each page, by host: the present one, then the former ones.
+    pub(super) pages: BTreeMap<String, Vec<String>>,
     pub(super) organisations: usize,
 }
 
@@ -43,14 +43,14 @@ enum Use {
 
 impl Hosts {
     /// The page at this host.
-    fn find(&self, host: &str, settings: &ServerSettings) -> Option<(&str, Use)> {
-        let name = self.pages.get(host).filter(|_| settings.allows_page_host(host))?;
+    fn find(&self, host: &str, settings: &ServerSettings) -> Option<(&[String], Use)> {
+        let names = self.pages.get(host).filter(|_| settings.allows_page_host(host))?;
         // A page cannot take over the console's host.
         let public_url = url::Url::parse(&settings.public_url).ok();
         let console = public_url.as_ref().and_then(url::Url::host_str).unwrap_or_default();
         let is_shared = settings.page_hosts.is_empty() && self.organisations > 1;
         let usage = if is_shared { Use::Both } else { Use::OnlyPage };
-        (console.trim_end_matches('.') != host).then_some((name, usage))
+        (console.trim_end_matches('.') != host).then_some((names.as_slice(), usage))
     }
 }
 
@@ -63,8 +63,8 @@ pub fn at_own_host(cache: &PageCache, settings: &ServerSettings, mut request: Re
     let named = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     let named = named.or(request.uri().host()).unwrap_or_default();
     let host = named.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
-    let page = hosts.find(&host, settings);
-    let Some(path) = page.and_then(|(name, usage)| directed(request.uri().path(), name, usage))
+    let (page, path) = (hosts.find(&host, settings), request.uri().path());
+    let Some(path) = page.and_then(|(names, usage)| directed(path, meant(path, names)?, usage))
     else {
         return request;
     };
@@ -76,6 +76,12 @@ pub fn at_own_host(cache: &PageCache, settings: &ServerSettings, mut request: Re
     parts.path_and_query = PathAndQuery::try_from(path).ok();
     *request.uri_mut() = Uri::from_parts(parts).unwrap_or_else(|_| Uri::from_static(NOWHERE));
     request
+}
+
+/// The name of the page that `path` uses, or else its present one.
+fn meant<'a>(path: &str, names: &'a [String]) -> Option<&'a str> {
+    let used = names.iter().find(|name| !HEALTH.contains(&path) && belongs(path, name));
+    used.or(names.first()).map(String::as_str)
 }
 
 /// The path that serves a path of the page's own host. `None` if the path stays as it is.

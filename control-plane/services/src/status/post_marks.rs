@@ -1,5 +1,6 @@
 //! Marks the days of a part's bar that have posts.
 
+use super::bar::DAY_WIDTH;
 use hyperverge_control_core::status_page::{DAYS, PartStanding, Post, Standing};
 use maud::{Markup, html};
 
@@ -20,7 +21,7 @@ pub(super) fn marks(standing: &Standing, part: &PartStanding) -> Markup {
     let runs = days
         .chunk_by(|(_, one), (_, next)| one.iter().map(|it| it.id).eq(next.iter().map(|it| it.id)));
     html! {
-        svg class="posts" viewBox="0 0 359 28" preserveAspectRatio="none" aria-hidden="true" {
+        svg class="posts" viewBox="0 0 900 54" preserveAspectRatio="none" aria-hidden="true" {
             @for run in runs { (mark(run[0].0, run.len(), &run[0].1)) }
         }
     }
@@ -29,11 +30,12 @@ pub(super) fn marks(standing: &Standing, part: &PartStanding) -> Markup {
 fn mark(day: i64, days: usize, posts: &[&Post]) -> Markup {
     let Some(first) = posts.first() else { return Markup::default() };
     let titles: Vec<&str> = posts.iter().map(|post| post.title.as_str()).collect();
+    let (x, width) = (usize::try_from(day).unwrap_or(0) * DAY_WIDTH, days * DAY_WIDTH);
     html! {
         a href={ "#post-" (first.id) } tabindex="-1" {
             title { (titles.join("\n")) }
-            rect x=(day * 4) width=(days * 4) height="28" {}
-            rect class=(first.kind) x=(day * 4) y="24" width=(days * 4 - 1) height="4" {}
+            rect x=(x) width=(width) height="54" {}
+            rect class=(first.kind) x=(x + 1) y="48" width=(width - 2) height="5" rx="2.5" {}
         }
     }
 }

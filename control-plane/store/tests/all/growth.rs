@@ -9,10 +9,13 @@ use std::collections::BTreeSet;
 const WITHOUT_RULE: &[(&str, &str)] = &[
     ("compaction deletes them", "bands checks detectors results segments series summaries"),
     ("a fixed number of rows", "installation key_fingerprints leases upgrades"),
-    ("each write deletes the oldest", "heartbeat_reports key_holders known_addresses"),
+    (
+        "each write deletes the oldest",
+        "former_page_names heartbeat_reports key_holders known_addresses",
+    ),
     (
         "work that is deleted when done",
-        "expiring_certificates outdated_records status_letters unplanned_monitors unusual_series upkeep",
+        "expiring_certificates outdated_records status_announcements status_letters unplanned_monitors unusual_series upkeep",
     ),
     (
         "people create and delete them",

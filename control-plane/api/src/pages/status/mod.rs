@@ -1,17 +1,19 @@
 //! Public status pages. Visitors get them from memory, so they stay available without the database.
 
+mod gate;
 mod subscribe;
 
 use super::page;
-use crate::client::ClientAddress;
 use crate::{Api, Problem};
 use axum::extract::{Path, State};
-use axum::response::{IntoResponse, Response};
+use axum::middleware::map_response;
+use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Extension, Router, routing::get};
+use gate::Visitor;
 use http::header::{
     ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY,
 };
-use http::{HeaderMap, StatusCode};
+use http::{HeaderValue, StatusCode};
 use hyperverge_control_services::status::Form;
 use maud::html;
 
@@ -19,7 +21,17 @@ const STYLE: &str = include_str!("status.css");
 const SCRIPT: &str = include_str!("status.js");
 
 pub(super) fn router() -> Router<Api> {
-    Router::new().route("/status/{file}", get(show)).merge(subscribe::router())
+    Router::new()
+        .route("/status/{file}", get(show).post(gate::enter))
+        .merge(subscribe::router())
+        .layer(map_response(keep_private))
+}
+
+/// Forms, refusals and redirects are for one visitor at one moment.
+async fn keep_private(mut response: Response) -> Response {
+    let how = HeaderValue::from_static("private, no-store");
+    response.headers_mut().entry(CACHE_CONTROL).or_insert(how);
+    response
 }
 
 /// The answer if there is no page, or the visitor may not see it.
@@ -30,18 +42,20 @@ fn nowhere() -> Response {
 
 async fn show(
     State(api): State<Api>,
-    ClientAddress(visitor): ClientAddress,
+    visitor: Visitor,
     Path(file): Path<String>,
-    headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let hour = (CACHE_CONTROL, "public, max-age=3600");
+    // Only a minute, because the page of a newer version needs its own styles.
+    let caching = (CACHE_CONTROL, "public, max-age=60");
     match file.as_str() {
         "status.css" => {
-            return Ok(([(CONTENT_TYPE, "text/css; charset=utf-8"), hour], STYLE).into_response());
+            return Ok(
+                ([(CONTENT_TYPE, "text/css; charset=utf-8"), caching], STYLE).into_response()
+            );
         }
         "status.js" => {
             let kind = (CONTENT_TYPE, "text/javascript; charset=utf-8");
-            return Ok(([kind, hour], SCRIPT).into_response());
+            return Ok(([kind, caching], SCRIPT).into_response());
         }
         _ => {}
     }
@@ -51,15 +65,27 @@ async fn show(
     let (form, _, kind) = form.ok_or_else(nothing)?;
     let (shared, settings) = (&api.shared, api.shared.settings());
     let found = shared.status_pages.get(&shared.store, &settings.server, name).await?;
-    let Some(page) = found.filter(|found| found.page.admits(visitor)) else {
+    let Some(page) = found.filter(|found| found.page.admits(visitor.address)) else {
         return if form == Form::Html { Ok(nowhere()) } else { Err(nothing()) };
     };
+    if let Err(refusal) = visitor.admit(&api, page.id, &page.page).await {
+        return Ok(if form == Form::Html {
+            gate::form(refusal, name)
+        } else {
+            gate::challenge(refusal)
+        });
+    }
+    if page.page.name != name {
+        return Ok(Redirect::permanent(&format!("{}{ending}", page.page.name)).into_response());
+    }
     let accepts = |name, wanted: &str| {
-        headers.get(name).and_then(|value| value.to_str().ok()).is_some_and(|v| v.contains(wanted))
+        let value = visitor.headers.get(name).and_then(|value| value.to_str().ok());
+        value.is_some_and(|value| value.contains(wanted))
     };
-    let caching = match page.page.networks.is_empty() {
-        true => "public, max-age=15",
-        false => "private, max-age=15",
+    let caching = match (&page.page.password, page.page.networks.is_empty()) {
+        (Some(_), _) => "private, no-cache",
+        (None, true) => "public, max-age=15",
+        (None, false) => "private, max-age=15",
     };
     let common = [(ETAG, page.tag.as_str()), (CACHE_CONTROL, caching), (VARY, "accept-encoding")];
     let common = (common, (form == Form::Html).then(|| Extension(page.policy.clone())));

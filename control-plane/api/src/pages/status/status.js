@@ -12,6 +12,8 @@ const reveal = (id) => document.getElementById(id)?.closest("details")?.setAttri
 const refresh = async () => {
   if (document.hidden) return;
   const answer = await fetch(location.href).catch(() => undefined);
+  // The password has changed, and the form asks for the new one.
+  if (answer?.status === 401) location.reload();
   if (!answer?.ok) return;
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   const main = page.querySelector("main");

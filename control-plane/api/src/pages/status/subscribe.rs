@@ -4,8 +4,8 @@
 //! also press the one that unsubscribes, when their users ask for it (RFC 8058).
 
 use super::super::page;
+use super::gate::{self, Visitor};
 use super::nowhere;
-use crate::client::{ClientAddress, ClientNetwork};
 use crate::limits::{STATUS_CONFIRM, STATUS_SUBSCRIBERS};
 use crate::{Api, Problem};
 use axum::extract::{Form, Path, State};
@@ -37,15 +37,30 @@ pub(super) fn router() -> Router<Api> {
         .route("/status/{name}/unsubscribe/{token}", get(leaving).post(leave))
 }
 
-/// The published page, if this visitor may see it.
+/// The published page that has or had this name, if the visitor's network may see it.
 async fn find(
     api: &Api,
-    ClientAddress(visitor): ClientAddress,
+    visitor: &Visitor,
     name: &str,
 ) -> Result<Option<(Uuid, StoredPage)>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let found = status_pages::by_name(&mut tx, name).await?;
-    Ok(found.filter(|(_, stored)| stored.page.published && stored.page.admits(visitor)))
+    let found = status_pages::at_address(&mut tx, name).await?;
+    Ok(found.filter(|(_, stored)| stored.page.admits(visitor.address)))
+}
+
+/// The same behind the page's password. The inner error is the answer.
+async fn admitted(
+    api: &Api,
+    visitor: &Visitor,
+    name: &str,
+) -> Result<Result<StoredPage, Response>, Problem> {
+    let Some((_, stored)) = find(api, visitor, name).await? else { return Ok(Err(nowhere())) };
+    let admission = visitor.admit(api, stored.id, &stored.page).await;
+    Ok(admission.map(|()| stored).map_err(|refusal| gate::form(refusal, &format!("../{name}"))))
+}
+
+fn link_life_ms() -> i64 {
+    i64::try_from(STATUS_CONFIRM.as_millis()).unwrap_or(0)
 }
 
 fn said(title: &str, text: &str) -> Response {
@@ -76,21 +91,23 @@ fn asking(stored: &StoredPage, typed: &str, problem: Option<&str>) -> Markup {
 
 async fn form(
     State(api): State<Api>,
-    visitor: ClientAddress,
+    visitor: Visitor,
     Path(name): Path<String>,
 ) -> Result<Response, Problem> {
-    let Some((_, stored)) = find(&api, visitor, &name).await? else { return Ok(nowhere()) };
-    Ok(page(StatusCode::OK, "Get updates", &asking(&stored, "", None)))
+    let form = |stored| page(StatusCode::OK, "Get updates", &asking(&stored, "", None));
+    Ok(admitted(&api, &visitor, &name).await?.map_or_else(|refusal| refusal, form))
 }
 
 async fn subscribe(
     State(api): State<Api>,
-    visitor: ClientAddress,
-    ClientNetwork(network): ClientNetwork,
+    visitor: Visitor,
     Path(name): Path<String>,
     Form(typed): Form<Typed>,
 ) -> Result<Response, Problem> {
-    let Some((_, stored)) = find(&api, visitor, &name).await? else { return Ok(nowhere()) };
+    let stored = match admitted(&api, &visitor, &name).await? {
+        Ok(stored) => stored,
+        Err(refusal) => return Ok(refusal),
+    };
     let refused = |status, why: &str| {
         page(status, "Get updates", &asking(&stored, &typed.address, Some(why)))
     };
@@ -99,13 +116,13 @@ async fn subscribe(
         return Ok(refused(StatusCode::UNPROCESSABLE_ENTITY, why));
     };
     // Somebody else's address must not get many of these mails.
-    let origin = Origin { account: address.clone(), network, is_known: false };
+    let origin = Origin { account: address.clone(), network: visitor.network, is_known: false };
     if let Err(wait) = api.mails.attempt(&origin, clock::monotonic()) {
         let why = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
         return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
     }
-    let life = i64::try_from(STATUS_CONFIRM.as_millis()).unwrap_or(i64::MAX);
-    let asked = PendingSubscription { page: stored.id, address, until: clock::wall_ms() + life };
+    let until = clock::wall_ms() + link_life_ms();
+    let asked = PendingSubscription { page: stored.id, address, until };
     if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
         warn!(page = name, why, "a visitor's address was not reached");
         let why = "We could not reach this address. Try again later.";
@@ -122,24 +139,29 @@ async fn subscribe(
     })
 }
 
-/// The request in a link, if it is for this page and still valid.
+/// The request in a link, if it is for this page and still valid. A new password ends earlier links.
 async fn asked(
     api: &Api,
-    visitor: ClientAddress,
+    visitor: &Visitor,
     (name, token): &(String, String),
 ) -> Result<Option<(Uuid, StoredPage, PendingSubscription)>, Problem> {
     let Some(asked) = PendingSubscription::open(&api.shared.keys, token) else { return Ok(None) };
     let found = find(api, visitor, name).await?;
-    let found = found.filter(|(_, page)| page.id == asked.page && clock::wall_ms() < asked.until);
+    let found = found.filter(|(_, stored)| {
+        let set_at = stored.page.password.as_ref().map(|password| password.set_at);
+        stored.id == asked.page
+            && clock::wall_ms() < asked.until
+            && set_at <= Some(asked.until - link_life_ms())
+    });
     Ok(found.map(|(organisation, page)| (organisation, page, asked)))
 }
 
 async fn question(
     State(api): State<Api>,
-    visitor: ClientAddress,
+    visitor: Visitor,
     Path(link): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let Some((_, stored, asked)) = asked(&api, visitor, &link).await? else {
+    let Some((_, stored, asked)) = asked(&api, &visitor, &link).await? else {
         return Ok(expired());
     };
     let body = html! {
@@ -152,10 +174,10 @@ async fn question(
 
 async fn confirm(
     State(api): State<Api>,
-    visitor: ClientAddress,
+    visitor: Visitor,
     Path(link): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let found = asked(&api, visitor, &link).await?;
+    let found = asked(&api, &visitor, &link).await?;
     let read = found.and_then(|(organisation, stored, asked)| {
         SubscriberKind::read(&asked.address).map(|read| (organisation, stored, read))
     });

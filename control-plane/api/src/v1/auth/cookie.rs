@@ -1,7 +1,8 @@
 //! Stores the refresh token in a cookie. Scripts cannot read it, and only the `auth` paths get it.
 
+use crate::credentials::cookie;
 use crate::limits::REFRESH_LIFETIME;
-use http::header::{COOKIE, SET_COOKIE};
+use http::header::SET_COOKIE;
 use http::{HeaderMap, HeaderValue};
 use std::time::Duration;
 
@@ -29,14 +30,7 @@ fn set(token: &str, seconds: u64, is_https: bool) -> HeaderMap {
 
 /// The refresh token that the browser sent.
 pub(super) fn read(headers: &HeaderMap) -> Option<String> {
-    find(headers, NAME)
-}
-
-fn find(headers: &HeaderMap, name: &str) -> Option<String> {
-    let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
-    let mut pairs = cookies.flat_map(|line| line.split(';')).filter_map(|one| one.split_once('='));
-    let token = pairs.find(|(one, _)| one.trim() == name).map(|(_, token)| token.trim());
-    token.filter(|token| !token.is_empty()).map(str::to_owned)
+    cookie(headers, NAME)
 }
 
 const JOURNEY: &str = "hyperverge_oidc";
@@ -55,5 +49,5 @@ pub(super) fn journey(sealed: &str, life: Duration, is_https: bool) -> HeaderMap
 
 /// The state that the browser sent back.
 pub(super) fn read_journey(headers: &HeaderMap) -> Option<String> {
-    find(headers, JOURNEY)
+    cookie(headers, JOURNEY)
 }

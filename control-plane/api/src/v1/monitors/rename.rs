@@ -121,7 +121,7 @@ impl Rename {
             return Ok(());
         };
         let mut row = before.clone();
-        for part in row.page.groups.iter_mut().flat_map(|group| &mut group.parts) {
+        for part in row.page.parts_mut() {
             rename_in(&mut part.monitors, &self.from, &self.to);
         }
         if row != before {

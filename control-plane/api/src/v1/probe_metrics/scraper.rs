@@ -6,9 +6,6 @@ use crate::client::ClientNetwork;
 use crate::v1::auth::{password_barrier, recognise};
 use crate::{Api, Problem};
 use axum::extract::FromRequestParts;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use http::header::AUTHORIZATION;
 use http::request::Parts;
 use hyperverge_api_types::Credentials;
 use hyperverge_control_core::client_address::Network;
@@ -61,12 +58,6 @@ async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Resul
 
 /// Reads the credentials of HTTP basic authentication (RFC 7617).
 fn basic(parts: &Parts) -> Option<Credentials> {
-    let (scheme, text) = parts.headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    if !scheme.eq_ignore_ascii_case("basic") {
-        return None;
-    }
-    let text = STANDARD.decode(text.trim()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
-    let (email, password) = text.as_deref()?.split_once(':')?;
-    let (email, password) = (email.to_owned(), password.to_owned());
+    let (email, password) = crate::credentials::basic(&parts.headers)?;
     Some(Credentials { email, password, cookie: false, code: None, setup_code: None })
 }

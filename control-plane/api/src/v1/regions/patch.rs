@@ -58,6 +58,8 @@ pub(super) async fn patch(
         let mut at = Context { tx: &mut tx, caller, now };
         rename_entry(&mut at, &api.shared.keys, &naming, REGIONS, (&before.name, &after.name))
             .await?;
+        crate::v1::status_pages::follow_region(&mut tx, caller, (&before.name, &after.name))
+            .await?;
         regions::rename(&mut tx, organisation, &before, &after.name, now).await?;
     }
     let fields = |region: &Region| json!({ "name": region.name, "private": region.is_private });

@@ -5,6 +5,7 @@ use crate::notify::config::OpenChannel;
 use crate::notify::http;
 use crate::notify::sender::{Progress, Senders};
 use crate::shared::Shared;
+use crate::status::update_for_programs;
 use hyperverge_control_core::notification::{
     AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, Outgoing, Subscription,
     WebhookConfig,
@@ -57,7 +58,7 @@ impl ToSubscriber {
             body: json!({
                 "type": "status.update",
                 "page": { "title": page.title, "url": url },
-                "update": update.map(|update| json!({ "state": update.state, "text": update.text })),
+                "update": update.map(update_for_programs),
                 "post": shown,
                 "unsubscribe_url": unsubscribe_url,
             }),

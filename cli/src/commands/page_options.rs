@@ -1,0 +1,131 @@
+//! The options of `hyperverge status-pages edit`.
+
+use crate::session::{invalid, optional_argument};
+use anyhow::{Context, Result};
+use hyperverge_api_types::StatusPagePart;
+use hyperverge_control_core::status_page::{
+    MaintenanceNotice, PageLink, PartWord, PublicRegion, logo,
+};
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Serialize;
+use std::io::{IsTerminal, Read};
+use std::path::{Path, PathBuf};
+
+/// How much of a file with a password is read, bytes.
+const PASSWORD_FILE_BYTES: u64 = 4_096;
+
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = true)]
+pub struct PageOptions {
+    /// A PNG, JPEG, GIF, WebP or SVG file of at most 64 KiB.
+    #[arg(long, value_name = "FILE")]
+    logo: Option<String>,
+    /// The colour of the top edge and of links, such as 0a7c5a.
+    #[arg(long, alias = "color")]
+    colour: Option<String>,
+    /// A link at the top of the page. Repeat the option for each link.
+    #[arg(long, value_name = "TITLE=URL")]
+    link: Option<Vec<String>>,
+    /// The sites that may show the page in a frame.
+    #[arg(long, value_name = "SITES", value_delimiter = ',')]
+    embed_in: Option<Vec<String>>,
+    /// The new name in the address of the page. The old address redirects.
+    #[arg(long, value_name = "NAME")]
+    rename: Option<String>,
+    /// A component without a group, with its monitors. Repeat the option for each one.
+    #[arg(long, value_name = "NAME=MONITORS")]
+    component: Option<Vec<String>>,
+    /// Show a region's response times under a public label. Repeat the option for each region.
+    #[arg(long, value_name = "REGION=LABEL")]
+    response_times: Option<Vec<String>>,
+    /// Announce repeating maintenance windows: hidden, unnamed or named.
+    #[arg(long, value_name = "HOW")]
+    maintenance: Option<String>,
+    /// A file with the password that visitors need, or `-` for standard input.
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// Show the page without a password.
+    #[arg(long, conflicts_with = "password_file")]
+    remove_password: bool,
+}
+
+#[derive(Serialize)]
+pub(super) struct Change {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    logo: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    colour: Option<String>,
+    links: Option<Vec<PageLink>>,
+    embed_in: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    parts: Option<Vec<StatusPagePart>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    response_times: Option<Vec<PublicRegion>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    maintenance: Option<MaintenanceNotice>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    password: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    remove_password: Option<bool>,
+}
+
+impl PageOptions {
+    pub(super) fn change(self) -> Result<Change> {
+        let given = |texts: Vec<String>| texts.into_iter().filter(|text| !text.trim().is_empty());
+        let link = |text: String| {
+            let (title, url) = text.split_once('=').unwrap_or((&text, &text));
+            PageLink { title: title.trim().to_owned(), url: url.to_owned() }
+        };
+        let part = |text: String| {
+            let (name, monitors) = text.split_once('=').unwrap_or((&text, ""));
+            let monitors = given(monitors.split(',').map(str::to_owned).collect()).collect();
+            StatusPagePart { name: name.trim().to_owned(), monitors, state: PartWord::Automatic }
+        };
+        // Without a label it is refused, so that no name of a region is published by mistake.
+        let region = |text: String| {
+            let (region, label) = text.split_once('=').unwrap_or((&text, ""));
+            PublicRegion { region: region.to_owned(), label: label.trim().to_owned() }
+        };
+        Ok(Change {
+            name: self.rename,
+            parts: self.component.map(|texts| given(texts).map(part).collect()),
+            response_times: self.response_times.map(|texts| given(texts).map(region).collect()),
+            maintenance: optional_argument("maintenance", self.maintenance.as_deref())?,
+            password: self.password_file.as_deref().map(read_password).transpose()?,
+            remove_password: self.remove_password.then_some(true),
+            logo: self.logo.as_deref().map(read_logo).transpose()?,
+            colour: self.colour,
+            links: self.link.map(|texts| given(texts).map(link).collect()),
+            embed_in: self.embed_in.map(|texts| given(texts).collect()),
+        })
+    }
+}
+
+/// The first line of a file. `-` is standard input, where a terminal hides it.
+pub(super) fn read_password(path: &Path) -> Result<String> {
+    let text = match path.to_str() {
+        Some("-") if std::io::stdin().is_terminal() => {
+            return crate::login::ask("Password of the page: ");
+        }
+        Some("-") => std::io::read_to_string(std::io::stdin().take(PASSWORD_FILE_BYTES)),
+        _ => std::fs::File::open(path)
+            .and_then(|file| std::io::read_to_string(file.take(PASSWORD_FILE_BYTES))),
+    };
+    let text = text.with_context(|| format!("reading {}", path.display()))?;
+    Ok(text.lines().next().unwrap_or_default().to_owned())
+}
+
+fn read_logo(path: &str) -> Result<String> {
+    if path.is_empty() {
+        return Ok(String::new());
+    }
+    let mut image = Vec::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(logo::BYTES as u64 + 1).read_to_end(&mut image))
+        .with_context(|| format!("reading {path}"))?;
+    let refused =
+        |rule| invalid("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)]);
+    Ok(logo::url(&image).map_err(refused)?)
+}

@@ -1,0 +1,23 @@
+//! Reads cookies and HTTP basic authentication from a request.
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use http::HeaderMap;
+use http::header::{AUTHORIZATION, COOKIE};
+
+/// The value of a cookie, unless it is empty.
+pub(crate) fn cookie(headers: &HeaderMap, name: &str) -> Option<String> {
+    let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
+    let mut pairs = cookies.flat_map(|line| line.split(';')).filter_map(|one| one.split_once('='));
+    let token = pairs.find(|(one, _)| one.trim() == name).map(|(_, token)| token.trim());
+    token.filter(|token| !token.is_empty()).map(str::to_owned)
+}
+
+/// The user and the password of RFC 7617.
+pub(crate) fn basic(headers: &HeaderMap) -> Option<(String, String)> {
+    let (scheme, text) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    if !scheme.eq_ignore_ascii_case("basic") {
+        return None;
+    }
+    let text = String::from_utf8(BASE64_STANDARD.decode(text.trim()).ok()?).ok()?;
+    text.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
+}

@@ -1,0 +1,144 @@
+//! Admits visitors to a page with a password: browsers by a form and a cookie, programs by HTTP basic
+//! authentication with any user name. A refusal says nothing about the page.
+
+use super::super::page;
+use super::nowhere;
+use crate::client::{ClientAddress, ClientNetwork};
+use crate::{Api, Problem, credentials};
+use axum::extract::{Form, FromRequestParts, Path, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use http::header::{RETRY_AFTER, SET_COOKIE, WWW_AUTHENTICATE};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue, StatusCode};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::status_page::StatusPage;
+use hyperverge_control_services::auth::page_guard::{Refusal, is_pass, pass};
+use hyperverge_control_services::limits::STATUS_PASS;
+use maud::html;
+use serde::Deserialize;
+use std::convert::Infallible;
+use std::net::IpAddr;
+use uuid::Uuid;
+
+/// Who asks for a page.
+pub(super) struct Visitor {
+    pub(super) address: Option<IpAddr>,
+    pub(super) network: Network,
+    pub(super) headers: HeaderMap,
+}
+
+impl FromRequestParts<Api> for Visitor {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Infallible> {
+        let ClientAddress(address) = ClientAddress::from_request_parts(parts, api).await?;
+        let ClientNetwork(network) = ClientNetwork::from_request_parts(parts, api).await?;
+        Ok(Self { address, network, headers: parts.headers.clone() })
+    }
+}
+
+impl Visitor {
+    /// Succeeds if the page has no password, or the request proves it.
+    pub(super) async fn admit(
+        &self,
+        api: &Api,
+        id: Uuid,
+        page: &StatusPage,
+    ) -> Result<(), Refusal> {
+        let Some(stored) = &page.password else { return Ok(()) };
+        let held = credentials::cookie(&self.headers, &cookie_name(id));
+        if held.is_some_and(|text| is_pass(&api.shared.keys, stored, &text, clock::wall_ms())) {
+            return Ok(());
+        }
+        let (_, entered) = credentials::basic(&self.headers).ok_or(Refusal::Missing)?;
+        api.page_guard.check((id, self.network), stored, &entered).await
+    }
+}
+
+fn cookie_name(page: Uuid) -> String {
+    format!("hyperverge_page_{}", page.simple())
+}
+
+/// The refusal for people. `page_path` is the relative address of the page.
+pub(super) fn form(refusal: Refusal, page_path: &str) -> Response {
+    let seconds = if let Refusal::Wait(wait) = refusal { wait.as_secs() + 1 } else { 1 };
+    let (status, problem) = match refusal {
+        Refusal::Missing => (StatusCode::UNAUTHORIZED, None),
+        Refusal::Wrong => (StatusCode::UNAUTHORIZED, Some("This password is wrong.".to_owned())),
+        Refusal::Wait(_) => (
+            StatusCode::TOO_MANY_REQUESTS,
+            Some(format!("Too many attempts. Try again in {seconds} s.")),
+        ),
+        Refusal::Busy => {
+            (StatusCode::SERVICE_UNAVAILABLE, Some("The server is busy. Try again.".to_owned()))
+        }
+    };
+    let title = "This status page needs a password";
+    let body = html! {
+        h1 { (title) }
+        @if let Some(problem) = problem { p role="alert" { b { (problem) } } }
+        form method="post" action=(page_path) {
+            label { "Password" input type="password" name="password" autocomplete="current-password" required autofocus; }
+            button { "Show the page" }
+        }
+    };
+    let header = match status {
+        // With `Basic`, a browser would show its own dialog.
+        StatusCode::UNAUTHORIZED => (WWW_AUTHENTICATE, "Cookie".to_owned()),
+        _ => (RETRY_AFTER, seconds.to_string()),
+    };
+    ([header], page(status, title, &body)).into_response()
+}
+
+/// The refusal for programs.
+pub(super) fn challenge(refusal: Refusal) -> Response {
+    let detail = match refusal {
+        Refusal::Missing => "this status page needs its password",
+        Refusal::Wrong => "the password of this status page is wrong",
+        Refusal::Wait(wait) => return Problem::too_many_requests(wait).into_response(),
+        Refusal::Busy => {
+            return Problem::unavailable("the server is busy; try again").into_response();
+        }
+    };
+    let mut response = Problem::unauthenticated(detail).into_response();
+    let basic = HeaderValue::from_static(r#"Basic realm="status page", charset="UTF-8""#);
+    response.headers_mut().insert(WWW_AUTHENTICATE, basic);
+    response
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Entered {
+    password: String,
+}
+
+/// Takes the form, and leads to the page.
+pub(super) async fn enter(
+    State(api): State<Api>,
+    visitor: Visitor,
+    Path(name): Path<String>,
+    Form(entered): Form<Entered>,
+) -> Result<Response, Problem> {
+    let (shared, settings) = (&api.shared, api.shared.settings());
+    let found = shared.status_pages.get(&shared.store, &settings.server, &name).await?;
+    let Some(made) = found.filter(|made| made.page.admits(visitor.address)) else {
+        return Ok(nowhere());
+    };
+    let onwards = Redirect::to(&made.page.name);
+    let Some(stored) = &made.page.password else { return Ok(onwards.into_response()) };
+    let checked = api.page_guard.check((made.id, visitor.network), stored, &entered.password).await;
+    if let Err(refusal) = checked {
+        return Ok(form(refusal, &name));
+    }
+    let life = i64::try_from(STATUS_PASS.as_millis()).unwrap_or(0);
+    let text = pass(&shared.keys, stored, clock::wall_ms() + life);
+    let secure = if api.is_https() { "; Secure" } else { "" };
+    // Without `Path`, it is for the folder of this address, which differs at a page's own host.
+    let cookie = format!(
+        "{}={text}; HttpOnly; SameSite=Lax; Max-Age={}{secure}",
+        cookie_name(made.id),
+        STATUS_PASS.as_secs()
+    );
+    Ok(([(SET_COOKIE, cookie)], onwards).into_response())
+}

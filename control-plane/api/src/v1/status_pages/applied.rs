@@ -1,0 +1,72 @@
+//! Applies status pages that files describe.
+
+use super::body::{new_page, page_change};
+use super::end;
+use crate::input::JsonBody;
+use crate::v1::apply::{Applied, Put};
+use crate::{Api, Problem, resource};
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::secrets::MARKER;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::status_pages::STATUS_PAGES;
+use hyperverge_protocol::names::to_slug;
+use serde_json::Value;
+use uuid::Uuid;
+
+pub(in crate::v1) struct StatusPages;
+
+impl Applied for StatusPages {
+    async fn put(
+        tx: &mut Tx,
+        api: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
+        let mut wanted: Value = body.read()?;
+        let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
+        // A field that the file leaves out gets its default, except the password.
+        let nothing = || Value::Array(Vec::new());
+        for (field, usual) in [
+            ("published", false.into()),
+            ("host", "".into()),
+            ("networks", nothing()),
+            ("parts", nothing()),
+            ("groups", nothing()),
+            ("response_times", nothing()),
+            ("maintenance", "hidden".into()),
+            ("logo", "".into()),
+            ("colour", "".into()),
+            ("links", nothing()),
+            ("embed_in", nothing()),
+        ] {
+            if wanted.get(field).is_none_or(Value::is_null) {
+                wanted[field] = usual;
+            }
+        }
+        let present = STATUS_PAGES.lock_some(tx, caller.organisation, present).await?;
+        let Some(row) = present else {
+            let new = new_page(api, &body).await;
+            let body = (|| new, |_| Err(Problem::not_found("status page")));
+            return resource::put::<types::StatusPage>((tx, caller), name, None, body).await;
+        };
+        let stored = row.page.password.as_ref();
+        // A viewer's dry run must not say whether a guess is right.
+        if caller.role < Role::Editor && stored.is_some() {
+            wanted["password"] = MARKER.into();
+        }
+        let change = page_change(api, &JsonBody(wanted.to_string().into()), row.id, stored).await?;
+        let body = (|| Err(Problem::not_found("status page")), |_| Ok(change.1));
+        resource::put::<types::StatusPage>((tx, caller), name, Some(row), body).await
+    }
+
+    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+        let Some(row) = STATUS_PAGES.lock(tx, caller.organisation, id).await? else {
+            return Ok(None);
+        };
+        let name = row.page.name.clone();
+        end(tx, caller, row).await?;
+        Ok(Some(name))
+    }
+}

@@ -1,0 +1,32 @@
+//! Turns the password of a request into its hash.
+
+use crate::{Api, Problem};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::status_page::{PagePassword, PasswordChange};
+use hyperverge_control_services::auth::password;
+use hyperverge_protocol::problem::FieldProblem;
+
+/// The hash to store, if the request sets a password. The same password keeps its hash, so that a file
+/// changes nothing and visitors stay admitted.
+pub(super) async fn hashed(
+    api: &Api,
+    (text, remove): (Option<String>, Option<bool>),
+    stored: Option<&PagePassword>,
+    problems: &mut Vec<FieldProblem>,
+) -> Result<Option<PagePassword>, Problem> {
+    let change = PasswordChange::of(text.as_deref(), remove == Some(true), stored.is_some());
+    let is_set = change == Ok(PasswordChange::Set);
+    problems.extend(change.err());
+    let Some(text) = text.filter(|_| is_set) else { return Ok(None) };
+    if let Err(problem) = password::check(&text) {
+        problems.push(problem);
+        return Ok(None);
+    }
+    if let Some(stored) = stored
+        && api.passwords.matches(text.clone(), Some(stored.hash.clone()), false).await?
+    {
+        return Ok(Some(stored.clone()));
+    }
+    let hash = api.passwords.hash(text).await?;
+    Ok(Some(PagePassword { hash, set_at: clock::wall_ms() }))
+}

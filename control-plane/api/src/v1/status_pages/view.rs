@@ -1,0 +1,161 @@
+//! The rules of a status page that need the database, and its answer.
+
+use super::body::{PageBody, StatusPageChange, each};
+use crate::precondition::{digest, etag, etag_in_state, with_source};
+use crate::resource::{self, Context, View};
+use crate::{Problem, Timestamp, limits};
+use http::HeaderValue;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::secrets::MARKER;
+use hyperverge_control_core::status_page::{StatusPage, renamed_parts};
+use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
+use hyperverge_control_store::{StoreError, Table, Tx, monitors, references, regions};
+use hyperverge_protocol::problem::FieldProblem;
+use std::collections::BTreeSet;
+
+impl View for types::StatusPage {
+    type Row = StoredPage;
+    type New = PageBody;
+    type Change = StatusPageChange;
+
+    const TABLE: &'static Table<StoredPage> = &STATUS_PAGES;
+    const NAME: &'static str = "status page";
+    const LIMIT: (i64, &'static str) = (limits::STATUS_PAGES, "status pages");
+
+    async fn create(at: &mut Context<'_>, new: PageBody) -> Result<StoredPage, Problem> {
+        let (id, now) = (hyperverge_control_base::clock::new_id(), at.now);
+        Ok(StoredPage { id, page: new.into(), revision: 1, created_at: now, updated_at: now })
+    }
+
+    fn change(
+        row: &mut StoredPage,
+        change: StatusPageChange,
+        _: i64,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        row.page = change.applied(row.page.clone());
+        Ok(Vec::new())
+    }
+
+    async fn check(
+        at: &mut Context<'_>,
+        row: &StoredPage,
+    ) -> Result<Vec<FieldProblem>, StoreError> {
+        let mut problems = row.page.check();
+        if !problems.is_empty() {
+            return Ok(problems);
+        }
+        if let Some(host) = &row.page.host
+            && status_pages::at_host(at.tx, host).await?.is_some_and(|id| id != row.id)
+        {
+            problems.push(FieldProblem::new("host", "is the host of another status page"));
+        }
+        let stored = STATUS_PAGES.get(at.tx, at.caller.organisation, row.id).await?;
+        let stored = stored.map(|stored| stored.page).unwrap_or_default();
+        problems.extend(unknown_names(at, &row.page, &stored).await?);
+        Ok(problems)
+    }
+
+    async fn follow(
+        at: &mut Context<'_>,
+        before: Option<&StoredPage>,
+        row: &StoredPage,
+    ) -> Result<(), StoreError> {
+        former_names::release(at.tx, &row.page.name).await?;
+        let Some(before) = before else { return Ok(()) };
+        if before.page.name != row.page.name {
+            former_names::keep(at.tx, at.caller.organisation, before).await?;
+        }
+        let renamed = renamed_parts(&before.page, &row.page);
+        status_pages::rename_parts(at.tx, at.caller.organisation, row.id, &renamed).await
+    }
+
+    async fn show(at: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
+        let named: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitors()).collect();
+        let known =
+            monitors::ids_of(at.tx, at.caller.organisation, named.into_iter().collect()).await?;
+        let is_unknown = |name: &String| !known.contains_key(name);
+        let owners = at.owners("StatusPage", &rows).await?;
+        let show = |stored: StoredPage| Self {
+            source: owners.get(&stored.id).cloned(),
+            id: stored.id,
+            unknown_monitors: stored.page.monitors().into_iter().filter(is_unknown).collect(),
+            name: stored.page.name,
+            title: stored.page.title,
+            published: stored.page.published,
+            host: stored.page.host,
+            networks: stored.page.networks.into(),
+            password: stored.page.password.as_ref().map(|_| MARKER.to_owned()),
+            password_changed_at: stored.page.password.map(|it| Timestamp(it.set_at)),
+            parts: each::<_, types::StatusPagePart>(stored.page.ungrouped).into(),
+            groups: each::<_, types::StatusPageGroup>(stored.page.groups).into(),
+            response_times: stored.page.response_times.into(),
+            maintenance: Some(stored.page.maintenance.into()),
+            logo: stored.page.appearance.logo,
+            colour: stored.page.appearance.colour,
+            links: stored.page.appearance.links.into(),
+            embed_in: stored.page.appearance.embed_in,
+            revision: stored.revision,
+            created_at: Timestamp(stored.created_at),
+            updated_at: Timestamp(stored.updated_at),
+        };
+        Ok(rows.into_iter().map(show).collect())
+    }
+
+    fn etag(&self) -> HeaderValue {
+        let tag = match self.unknown_monitors.as_slice() {
+            [] => etag(self.revision),
+            unknown => etag_in_state(self.revision, &digest(unknown)),
+        };
+        with_source(tag, self.source.as_ref())
+    }
+}
+
+/// The monitors and regions that `page` names, and that do not exist. It may keep those of `stored`.
+async fn unknown_names(
+    at: &mut Context<'_>,
+    page: &StatusPage,
+    stored: &StatusPage,
+) -> Result<Vec<FieldProblem>, StoreError> {
+    let (organisation, named, kept) = (at.caller.organisation, page.monitors(), stored.monitors());
+    references::hold(at.tx, organisation, named.difference(&kept).cloned().collect()).await?;
+    let known = monitors::ids_of(at.tx, organisation, named.into_iter().collect()).await?;
+    let mut problems = Vec::new();
+    for (field, part) in page.part_fields() {
+        for (place, name) in part.monitors.iter().enumerate() {
+            if !known.contains_key(name) && !kept.contains(name) {
+                let rule = "names a monitor that does not exist";
+                problems.push(FieldProblem::new(format!("{field}.monitors[{place}]"), rule));
+            }
+        }
+    }
+    for (place, one) in page.response_times.iter().enumerate() {
+        let is_kept = stored.response_times.iter().any(|it| it.region == one.region);
+        if !is_kept && regions::by_name(at.tx, organisation, &one.region).await?.is_none() {
+            let rule = "names a region that does not exist";
+            problems.push(FieldProblem::new(format!("response_times[{place}].region"), rule));
+        }
+    }
+    Ok(problems)
+}
+
+/// Gives the new name of a region to the pages that show its response times.
+pub(in crate::v1) async fn follow_region(
+    tx: &mut Tx,
+    caller: Caller,
+    (from, to): (&str, &str),
+) -> Result<(), Problem> {
+    let (organisation, now) = (caller.organisation, tx.now().await?);
+    let mut pages =
+        STATUS_PAGES.list(tx, organisation, None, limits::STATUS_PAGES, Vec::new()).await?;
+    pages.retain(|one| one.page.response_times.iter().any(|it| it.region == from));
+    for listed in pages {
+        let Some(before) = STATUS_PAGES.lock(tx, organisation, listed.id).await? else { continue };
+        let mut row = before.clone();
+        for one in row.page.response_times.iter_mut().filter(|it| it.region == from) {
+            to.clone_into(&mut one.region);
+        }
+        resource::save::<types::StatusPage>(&mut Context { tx, caller, now }, before, row).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,37 @@
+//! The old addresses of renamed status pages.
+
+use hyperverge_control_store::limits::FORMER_PAGE_NAMES;
+use hyperverge_test_fixtures::editor::{Editor, page};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+
+#[tokio::test]
+async fn old_address_redirects_until_another_page_takes_it() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let (app, path) = (&editor.app, editor.create("status-pages", page(&[])).await);
+        for name in ["shop", "store", "market"] {
+            editor.rename(&path, name).await;
+        }
+        for (old, new) in [("store", "market"), ("shop.atom", "market.atom")] {
+            assert_eq!(
+                app.get(&format!("/status/{old}"), "").await.expect(308).headers["location"],
+                new
+            );
+        }
+        let other = json!({ "name": "store", "title": "Other", "published": true });
+        let other = editor.create("status-pages", other).await;
+        assert_eq!(editor.get("/status/store.json").await["title"], "Other");
+        editor.delete(&other).await;
+        app.get("/status/store", "").await.expect(404);
+
+        for number in 0..FORMER_PAGE_NAMES {
+            editor.rename(&path, &format!("name-{number}")).await;
+        }
+        app.get("/status/shop", "").await.expect(404);
+        app.get("/status/market", "").await.expect(308);
+        editor.patch(&path, json!({ "published": false })).await;
+        app.get("/status/market", "").await.expect(404);
+    })
+    .await;
+}

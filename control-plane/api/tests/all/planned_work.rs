@@ -1,0 +1,117 @@
+//! Planned work on status pages: from repeating windows, and cancelled.
+
+use hyperverge_control_scheduler::announcements;
+use hyperverge_control_services::notify::PendingSubscription;
+use hyperverge_control_store::{Store, params};
+use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::{Value, json};
+
+/// A page with a subscriber, and a nightly window that covers its monitor. Returns their paths.
+async fn with_window(store: Store) -> (Editor, String, String) {
+    let editor = Editor::new(store).await;
+    editor.monitor("db", json!({ "labels": { "team": "data" } })).await;
+    let (path, now) = (editor.create("status-pages", page(&["db"])).await, editor.now().await);
+    let asked = PendingSubscription {
+        page: id(&path),
+        address: "a@example.com".into(),
+        until: now + HOUR_MS,
+    };
+    let confirm = format!("/status/store/confirm/{}", asked.seal(&editor.app.shared.keys));
+    editor.app.post(&confirm, "", Value::Null).await.expect(200);
+    let mut window = String::new();
+    for (team, hours) in [("other", 1), ("data", 2)] {
+        let body = json!({ "name": "Internal name", "matchers": { "labels": { "team": team } },
+            "starts_at": time(now + hours * HOUR_MS), "ends_at": time(now + 3 * HOUR_MS), "repeats": { "time_zone": "UTC" } });
+        window = editor.create("maintenance-windows", body).await;
+    }
+    (editor, path, window)
+}
+
+/// Runs the task as two replicas do. Returns the public posts, and how many messages are queued.
+async fn announced(editor: &Editor) -> (Vec<Value>, usize) {
+    let shared = &editor.app.shared;
+    tokio::try_join!(announcements::round(shared), announcements::round(shared)).unwrap();
+    let posts = editor.get("/status/store.json").await["posts"].as_array().unwrap().clone();
+    let mut tx = shared.store.read().await.unwrap();
+    (posts, tx.fetch_all("SELECT post_id FROM status_letters", params![]).await.unwrap().len())
+}
+
+#[tokio::test]
+async fn occurrence_is_announced_once_and_cancelled_with_its_window() {
+    on_both(async |store| {
+        let (editor, path, window) = with_window(store).await;
+        assert_eq!(announced(&editor).await, (Vec::new(), 0));
+        for (how, title) in [
+            ("unnamed", "Planned maintenance"),
+            ("named", "Internal name"),
+            ("hidden", "Planned maintenance"),
+        ] {
+            editor.patch(&path, json!({ "maintenance": how })).await;
+            let (posts, messages) = announced(&editor).await;
+            assert_eq!((posts.len(), messages), (1, 1), "{how}");
+            assert_eq!((&posts[0]["title"], &posts[0]["parts"]), (&json!(title), &json!(["Shop"])));
+        }
+        editor.delete(&window).await;
+        let (posts, messages) = announced(&editor).await;
+        assert_eq!((&posts[0]["updates"][1]["cancelled"], messages), (&json!(true), 2));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn next_occurrence_replaces_a_past_one_and_a_deleted_post_stays_away() {
+    on_both(async |store| {
+        let (editor, path, _) = with_window(store.clone()).await;
+        editor.patch(&path, json!({ "maintenance": "unnamed" })).await;
+        let (first, _) = announced(&editor).await;
+        let mut tx = store.begin().await.unwrap();
+        for yesterday in [
+            "UPDATE status_announcements SET starts_at = starts_at - 86400000, ends_at = ends_at - 86400000",
+            "UPDATE status_posts SET starts_at = starts_at - 86400000, ends_at = ends_at - 86400000",
+        ] {
+            tx.execute(yesterday, params![]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        let (next, messages) = announced(&editor).await;
+        assert_eq!((next.len(), messages), (1, 1));
+        assert_ne!(next[0]["id"], first[0]["id"]);
+        editor.delete(&format!("/api/v1/status-posts/{}", next[0]["id"].as_str().unwrap())).await;
+        assert_eq!(announced(&editor).await, (Vec::new(), 0));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn work_is_cancelled_by_its_flag_or_by_an_end_before_its_start() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        editor.create("status-pages", page(&[])).await;
+        let now = editor.now().await;
+        for (hours, flag, is_cancelled) in [(1, false, true), (-1, true, true), (-1, false, false)]
+        {
+            let work = json!({ "page": "store", "kind": "maintenance", "title": "Move",
+                "starts_at": time(now + hours * HOUR_MS), "ends_at": time(now + 2 * HOUR_MS) });
+            let post = editor.create("status-posts", work).await;
+            let mut update = json!({ "state": "planned", "cancelled": true, "text": "Sorry." });
+            let updates = format!("{post}/updates");
+            editor
+                .app
+                .post(&updates, &editor.token, update.clone())
+                .await
+                .expect(422)
+                .names("cancelled");
+            (update["state"], update["cancelled"]) = (json!("over"), json!(flag));
+            editor.app.post(&updates, &editor.token, update).await.expect(200);
+            for path in ["/status/store", "/status/store.atom"] {
+                let text = editor.app.get(path, "").await.text;
+                assert_eq!(
+                    (text.contains("Cancelled."), text.contains("Over.")),
+                    (is_cancelled, !is_cancelled)
+                );
+            }
+            editor.delete(&post).await;
+        }
+    })
+    .await;
+}

@@ -1,0 +1,142 @@
+//! Decides which occurrences of repeating maintenance windows a page announces as planned work.
+//!
+//! Its times identify an occurrence. So a replaced window is not announced again, and windows with
+//! the same times share a post.
+
+use super::{Post, PostKind, PostState, StatusPage, TITLE_CHARS, Update};
+use crate::notification::Labels;
+use crate::notification::suppression::Suppression;
+use crate::words::words;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// How long before its start an occurrence is announced at the earliest, ms.
+pub const AHEAD_MS: i64 = 7 * 86_400_000;
+/// Occurrences that a page announces at once.
+const ANNOUNCED: usize = 10;
+const TITLE: &str = "Planned maintenance";
+
+/// Whether a page announces repeating maintenance windows, and with their names.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum MaintenanceNotice {
+    #[default]
+    Hidden,
+    Unnamed,
+    Named,
+}
+words!(
+    /// How a status page announces the repeating maintenance windows that cover its monitors.
+    MaintenanceNotice,
+    "way to announce maintenance",
+    Hidden = "hidden",
+    Unnamed = "unnamed",
+    Named = "named"
+);
+
+/// A repeating window, and its occurrences that end after now and begin within [`AHEAD_MS`].
+#[derive(Debug, Clone)]
+pub struct Window {
+    pub suppression: Suppression,
+    pub times: Vec<Range<i64>>,
+}
+
+/// An occurrence as visitors see it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Occurrence {
+    pub time: Range<i64>,
+    pub title: String,
+    pub parts: Vec<String>,
+}
+
+/// A difference between what a page has announced and what will happen.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Step {
+    Announce(Occurrence),
+    /// Its title or its parts have changed. Subscribers are not notified.
+    Revise(Occurrence),
+    /// No window has it any more.
+    Withdraw(Range<i64>),
+    /// Its time has passed.
+    Forget(Range<i64>),
+}
+
+/// `monitors` has the labels of the page's monitors, by name.
+pub fn steps(
+    page: &StatusPage,
+    monitors: &BTreeMap<String, Labels>,
+    windows: &[Window],
+    announced: &[Occurrence],
+    now: i64,
+) -> Vec<Step> {
+    let mut coming = occurrences(page, monitors, windows);
+    let mut steps = Vec::new();
+    for one in announced {
+        match coming.remove(&(one.time.start, one.time.end)) {
+            _ if one.time.end <= now => steps.push(Step::Forget(one.time.clone())),
+            None => steps.push(Step::Withdraw(one.time.clone())),
+            Some((wanted, _)) if wanted != *one => steps.push(Step::Revise(wanted)),
+            Some(_) => {}
+        }
+    }
+    if page.published && page.maintenance != MaintenanceNotice::Hidden {
+        let next = coming.into_values().filter(|(_, is_next)| *is_next);
+        let room = ANNOUNCED.saturating_sub(announced.len());
+        steps.extend(next.take(room).map(|(one, _)| Step::Announce(one)));
+    }
+    steps
+}
+
+/// The occurrences by start and end, each with whether it is the next one of a window.
+fn occurrences(
+    page: &StatusPage,
+    monitors: &BTreeMap<String, Labels>,
+    windows: &[Window],
+) -> BTreeMap<(i64, i64), (Occurrence, bool)> {
+    let mut all = BTreeMap::new();
+    for Window { suppression, times } in windows {
+        let covers = |name: &String| {
+            monitors.get(name).is_some_and(|labels| suppression.matchers.take_monitor(name, labels))
+        };
+        let parts: Vec<_> = page.parts().filter(|part| part.monitors.iter().any(covers)).collect();
+        let title: String = match page.maintenance {
+            MaintenanceNotice::Named => suppression.text.chars().take(TITLE_CHARS).collect(),
+            MaintenanceNotice::Unnamed | MaintenanceNotice::Hidden => TITLE.to_owned(),
+        };
+        for (place, time) in times.iter().enumerate().filter(|_| !parts.is_empty()) {
+            let new = Occurrence { time: time.clone(), title: title.clone(), parts: Vec::new() };
+            let (one, is_next) = all.entry((time.start, time.end)).or_insert((new, false));
+            one.parts.extend(parts.iter().map(|part| part.name.clone()));
+            one.parts.sort();
+            one.parts.dedup();
+            *is_next |= place == 0;
+        }
+    }
+    all
+}
+
+impl Occurrence {
+    pub fn post(&self, id: Uuid, now: i64) -> Post {
+        let text = "This is regular maintenance. Expect interruptions while it lasts.".to_owned();
+        Post {
+            id,
+            kind: PostKind::Maintenance,
+            title: self.title.clone(),
+            parts: self.parts.clone(),
+            starts_at: self.time.start,
+            ends_at: Some(self.time.end),
+            updates: vec![Update { at: now, state: PostState::Planned, text, cancelled: false }],
+            from_window: true,
+        }
+    }
+}
+
+/// The update that ends the post of a withdrawn occurrence. `None` if it has ended.
+pub fn withdrawal(post: &Post, now: i64) -> Option<Update> {
+    let cancelled = !post.is_under_way(now);
+    let text = if cancelled { "This work will not take place." } else { "This work has ended." };
+    // Its time identifies an update in the queue of subscribers.
+    let at = now.max(post.updates.last().map_or(now, |last| last.at + 1));
+    let update = Update { at, state: PostState::Over, text: text.to_owned(), cancelled };
+    post.over_at(now).is_none().then_some(update)
+}

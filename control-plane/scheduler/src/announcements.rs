@@ -1,0 +1,107 @@
+//! Announces the occurrences of repeating maintenance windows on status pages, as planned work.
+
+use hyperverge_control_base::clock;
+use hyperverge_control_core::status_page::PageKey;
+use hyperverge_control_core::status_page::announcement::{
+    AHEAD_MS, Occurrence, Step, Window, steps, withdrawal,
+};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::status_pages::{
+    self, STATUS_PAGES, STATUS_POSTS, StoredPage, StoredPost, announcements,
+};
+use hyperverge_control_store::{Record, StoreError, Tx, monitors, status_subscribers};
+use uuid::Uuid;
+
+/// Compares what each page has announced with its windows, and writes the difference.
+pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+    let pages = announcements::pages(&mut shared.store.read().await?).await?;
+    for (organisation_id, stored) in pages {
+        let key = PageKey { organisation_id, page_id: stored.id };
+        if due(&mut shared.store.read().await?, key, &stored).await?.is_empty() {
+            continue;
+        }
+        // Decided again under the page's lock, because the page may have changed or be gone.
+        let mut tx = shared.store.begin().await?;
+        let Some(stored) = STATUS_PAGES.lock(&mut tx, organisation_id, stored.id).await? else {
+            continue;
+        };
+        for step in due(&mut tx, key, &stored).await? {
+            apply(&mut tx, key, step).await?;
+        }
+        tx.commit().await?;
+        shared.status_pages.outdate();
+        shared.wake.tell_subscribers();
+    }
+    Ok(())
+}
+
+async fn due(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<Step>, StoreError> {
+    let (organisation, now) = (key.organisation_id, tx.now().await?);
+    let ahead = now..now + AHEAD_MS;
+    let windows = announcements::windows(tx, organisation, now).await?.into_iter();
+    let windows: Vec<Window> =
+        windows.map(|it| Window { times: it.times(&ahead), suppression: it.suppression }).collect();
+    let ids = monitors::ids_of(tx, organisation, Vec::from_iter(stored.page.monitors())).await?;
+    let specs = monitors::newest_specs(tx, organisation, ids.into_values().collect()).await?;
+    let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
+    let announced = announcements::of_page(tx, key).await?;
+    Ok(steps(&stored.page, &labels, &windows, &announced, now))
+}
+
+async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> {
+    let (organisation, now) = (key.organisation_id, tx.now().await?);
+    match step {
+        Step::Announce(one) => announce(tx, key, &one, now).await,
+        Step::Revise(one) => {
+            let id = announcements::revise(tx, key, &one).await?;
+            let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
+            (row.post.title, row.post.parts) = (one.title, one.parts);
+            row.revise(now);
+            STATUS_POSTS.update(tx, organisation, &row).await
+        }
+        Step::Withdraw(time) => {
+            let id = announcements::remove(tx, key, &time).await?;
+            let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
+            let Some(update) = withdrawal(&row.post, now) else { return Ok(()) };
+            let about = (key.page_id, row.post.id);
+            status_subscribers::tell(tx, organisation, about, update.at, now).await?;
+            row.post.updates.push(update);
+            row.revise(now);
+            STATUS_POSTS.update(tx, organisation, &row).await
+        }
+        // A page shows a limited number of posts, and nightly work would displace its incidents.
+        Step::Forget(time) => {
+            let id = announcements::remove(tx, key, &time).await?;
+            let is_routine = |row: &StoredPost| {
+                row.post.updates.len() <= 1 && row.post.ends_at == Some(time.end)
+            };
+            let Some(row) = post(tx, key, id).await?.filter(is_routine) else { return Ok(()) };
+            status_pages::delete_post(tx, organisation, row.post.id).await
+        }
+    }
+}
+
+async fn announce(tx: &mut Tx, key: PageKey, one: &Occurrence, now: i64) -> Result<(), StoreError> {
+    let (PageKey { organisation_id, page_id }, id) = (key, clock::new_id());
+    announcements::add(tx, key, one, id).await?;
+    let post = one.post(id, now);
+    let row = StoredPost {
+        page_id,
+        incident_id: None,
+        post,
+        revision: 1,
+        created_at: now,
+        updated_at: now,
+    };
+    STATUS_POSTS.insert(tx, organisation_id, &row).await?;
+    status_subscribers::tell(tx, organisation_id, (page_id, id), now, now).await
+}
+
+/// The locked post of an announcement, unless somebody has deleted it.
+async fn post(
+    tx: &mut Tx,
+    key: PageKey,
+    id: Option<Uuid>,
+) -> Result<Option<StoredPost>, StoreError> {
+    STATUS_POSTS.lock_some(tx, key.organisation_id, id).await
+}

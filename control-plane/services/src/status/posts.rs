@@ -1,0 +1,76 @@
+//! The posts of the HTML page.
+
+use super::html::moment;
+use hyperverge_control_core::status_page::{Post, PostKind, Update, markdown};
+use maud::{Markup, PreEscaped, html};
+
+const MINUTE: &str = "%-d %b, %H:%M UTC";
+
+/// A post that is under way, with its newest update first.
+pub(super) fn full(post: &Post) -> Markup {
+    html! {
+        article class={ "card " (post.kind) } id={ "post-" (post.id) } {
+            div class="head" {
+                h2 { (post.title) }
+                p {
+                    "Since " (moment(post.starts_at, MINUTE))
+                    @if let (PostKind::Maintenance, Some(end)) = (post.kind, post.ends_at) { ", until " (moment(end, MINUTE)) }
+                    (affected(post))
+                }
+            }
+            @for update in post.updates.iter().rev() { (news(update)) }
+        }
+    }
+}
+
+/// Planned or past posts. Each opens to its updates.
+pub(super) fn list(heading: &str, posts: &[Post], now: i64) -> Markup {
+    html! { section { h2 { (heading) } ul class="card" { @for post in posts { li { (brief(post, now)) } } } } }
+}
+
+fn brief(post: &Post, now: i64) -> Markup {
+    let is_cancelled = post.is_cancelled();
+    let end = post.over_at(now).filter(|_| !is_cancelled).or(post.ends_at);
+    let is_work = post.kind == PostKind::Maintenance;
+    html! {
+        details class={ "post " (post.kind) } {
+            summary {
+                span {
+                    b { (post.title) }
+                    small { (moment(post.starts_at, MINUTE)) (affected(post)) }
+                }
+                @if is_cancelled { span class="tag" { "Cancelled" } }
+                @else if let Some(end) = end { span class="tag" { @if is_work { "Maintenance, " } (in_words(end - post.starts_at)) } }
+            }
+            // Browsers open the details for a link to something within them.
+            p class="quiet" id={ "post-" (post.id) } {
+                (moment(post.starts_at, MINUTE))
+                @if let Some(end) = end { " to " (moment(end, MINUTE)) }
+            }
+            @for update in &post.updates { (news(update)) }
+        }
+    }
+}
+
+fn affected(post: &Post) -> Markup {
+    html! { @if !post.parts.is_empty() { " · " (post.parts.join(", ")) } }
+}
+
+fn news(update: &Update) -> Markup {
+    html! {
+        div class="update" {
+            p { b { (update.label()) "." } " " (moment(update.at, MINUTE)) }
+            (PreEscaped(markdown::html(&update.text)))
+        }
+    }
+}
+
+fn in_words(ms: i64) -> String {
+    let minutes = ms.max(0) / 60_000;
+    match (minutes / 1_440, minutes / 60 % 24, minutes % 60) {
+        (0, 0, minutes) => format!("{minutes} min"),
+        (0, hours, 0) => format!("{hours} h"),
+        (0, hours, minutes) => format!("{hours} h {minutes} min"),
+        (days, hours, _) => format!("{days} d {hours} h"),
+    }
+}

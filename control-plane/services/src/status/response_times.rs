@@ -1,0 +1,94 @@
+//! The response times of a page: a small chart for each part and region.
+
+use super::facts;
+use crate::limits::{STATUS_TIMES_AGE, STATUS_TIMES_READING};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::status_page::{RegionTimes, ResponseTimes, StatusPage};
+use hyperverge_control_core::time_text::latency;
+use hyperverge_control_store::Store;
+use hyperverge_control_store::status_pages::StoredPage;
+use hyperverge_logging::warn;
+use maud::{Markup, html};
+use std::time::Instant;
+use uuid::Uuid;
+
+/// The height of a chart in its own units.
+const HEIGHT: i64 = 100;
+
+/// They cost more to read than the rest of a page, and change slowly.
+#[derive(Debug, Clone)]
+pub(super) struct KeptTimes {
+    pub(super) parts: ResponseTimes,
+    /// The id and the revision of the page.
+    page: (Uuid, i64),
+    read_at: Instant,
+}
+
+impl KeptTimes {
+    /// An error leaves them empty, because the states must still be shown.
+    pub(super) async fn read(store: &Store, organisation: Uuid, stored: &StoredPage) -> Self {
+        let mut parts = ResponseTimes::new();
+        if !stored.page.response_times.is_empty() {
+            let reading = async {
+                facts::response_times(&mut store.read().await?, organisation, &stored.page).await
+            };
+            match tokio::time::timeout(STATUS_TIMES_READING, reading).await {
+                Ok(Ok(found)) => parts = found,
+                _ => warn!(page = stored.page.name, "a status page lacks its response times"),
+            }
+        }
+        Self { parts, page: (stored.id, stored.revision), read_at: clock::monotonic() }
+    }
+
+    pub(super) fn fit(&self, stored: &StoredPage) -> bool {
+        self.page == (stored.id, stored.revision)
+            && clock::monotonic() - self.read_at < STATUS_TIMES_AGE
+    }
+}
+
+pub(super) fn section(page: &StatusPage, times: &ResponseTimes) -> Markup {
+    let parts = page.parts().filter_map(|part| times.get_key_value(&part.name));
+    html! {
+        @if !times.is_empty() {
+            section {
+                h2 { "Response times" small { "Median of the last 24 hours" } }
+                ul class="card" { @for (name, regions) in parts { li class="times" { b { (name) } (charts(regions)) } } }
+            }
+        }
+    }
+}
+
+/// The regions of a part share their scale, which begins at zero.
+fn charts(regions: &[RegionTimes]) -> Markup {
+    let all = regions.iter().flat_map(|region| region.half_hours.iter().flatten());
+    let top = all.copied().max().unwrap_or(0).max(1);
+    html! {
+        dl {
+            @for region in regions {
+                div {
+                    dt { (region.label) }
+                    dd { (region.median().map(latency).unwrap_or_default()) (chart(&region.half_hours, top)) }
+                }
+            }
+        }
+    }
+}
+
+/// A half hour without a successful check is a gap.
+fn chart(points: &[Option<i64>], top: i64) -> Markup {
+    let (mut line, mut area) = (String::new(), String::new());
+    let placed: Vec<_> = points.iter().enumerate().collect();
+    for run in placed.split(|(_, us)| us.is_none()) {
+        let (Some((first, _)), Some((last, _))) = (run.first(), run.last()) else { continue };
+        let y = |us: &Option<i64>| HEIGHT - us.unwrap_or(0) * (HEIGHT - 6) / top;
+        let path = Vec::from_iter(run.iter().map(|(x, us)| format!("{x} {}", y(us)))).join(" ");
+        line += &format!("M{path}h0");
+        area += &format!("M{path} {last} {HEIGHT} {first} {HEIGHT}z");
+    }
+    html! {
+        svg viewBox={ "0 0 " (points.len().saturating_sub(1)) " " (HEIGHT) } preserveAspectRatio="none" aria-hidden="true" {
+            path class="area" d=(area) {}
+            path d=(line) {}
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! The occurrences of repeating maintenance that pages have announced.
+//! Lock the page before you change them.
+
+use super::{StoredPage, read_owned};
+use crate::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
+use crate::{Row, StoreError, Tx, Value, json_text, limits, params};
+use hyperverge_control_core::status_page::PageKey;
+use hyperverge_control_core::status_page::announcement::Occurrence;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// The pages that announce maintenance or still have an announcement, with their organisations.
+pub async fn pages(tx: &mut Tx) -> Result<Vec<(Uuid, StoredPage)>, StoreError> {
+    const SQL: &str = "SELECT * FROM status_pages p WHERE maintenance <> 'hidden'
+        OR EXISTS (SELECT 1 FROM status_announcements a
+            WHERE a.organisation_id = p.organisation_id AND a.page_id = p.id)";
+    tx.fetch_all(SQL, params![]).await?.iter().map(read_owned).collect()
+}
+
+/// The repeating maintenance windows that are not over at `now`, the oldest first.
+pub async fn windows(
+    tx: &mut Tx,
+    organisation: Uuid,
+    now: i64,
+) -> Result<Vec<StoredSuppression>, StoreError> {
+    const SQL: &str = "SELECT * FROM suppressions
+        WHERE organisation_id = $1 AND repeats IS NOT NULL AND ends_at > $2 ORDER BY id LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![organisation, now, limits::MAINTENANCE_WINDOWS]).await?;
+    rows.iter().map(MAINTENANCE_WINDOWS.read).collect()
+}
+
+/// What a page has announced.
+pub async fn of_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>, StoreError> {
+    const SQL: &str = "SELECT * FROM status_announcements
+        WHERE organisation_id = $1 AND page_id = $2 ORDER BY starts_at, ends_at";
+    let read = |row: &Row| {
+        let time = row.get("starts_at")?..row.get("ends_at")?;
+        Ok(Occurrence { time, title: row.get("title")?, parts: row.json("parts")? })
+    };
+    tx.fetch_all(SQL, params![page.organisation_id, page.page_id]).await?.iter().map(read).collect()
+}
+
+/// Stores that `post` announces the occurrence.
+pub async fn add(
+    tx: &mut Tx,
+    page: PageKey,
+    one: &Occurrence,
+    post: Uuid,
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "INSERT INTO status_announcements (organisation_id, page_id, starts_at, ends_at,
+            title, parts, post_id)
+        VALUES ($1, $2, $3, $4, $5, $6, $7)";
+    let mut values = key(page, &one.time);
+    values.extend(params![&one.title, json_text("parts", &one.parts)?, post]);
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// Stores another title and other parts. Returns the post.
+pub async fn revise(
+    tx: &mut Tx,
+    page: PageKey,
+    one: &Occurrence,
+) -> Result<Option<Uuid>, StoreError> {
+    const SQL: &str = "UPDATE status_announcements SET title = $5, parts = $6
+        WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
+        RETURNING post_id";
+    let mut values = key(page, &one.time);
+    values.extend(params![&one.title, json_text("parts", &one.parts)?]);
+    tx.fetch_optional(SQL, values).await?.map(|row| row.get("post_id")).transpose()
+}
+
+/// Deletes an announcement. Returns its post.
+pub async fn remove(
+    tx: &mut Tx,
+    page: PageKey,
+    time: &Range<i64>,
+) -> Result<Option<Uuid>, StoreError> {
+    const SQL: &str = "DELETE FROM status_announcements
+        WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
+        RETURNING post_id";
+    tx.fetch_optional(SQL, key(page, time)).await?.map(|row| row.get("post_id")).transpose()
+}
+
+fn key(page: PageKey, time: &Range<i64>) -> Vec<Value> {
+    params![page.organisation_id, page.page_id, time.start, time.end]
+}

@@ -1,0 +1,303 @@
+//! Status pages, and the posts that people write on them.
+
+pub mod announcements;
+pub mod former_names;
+
+use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use crate::{limits, params};
+use hyperverge_control_core::status_page::{Post, StatusPage};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// A stored page.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredPage {
+    pub id: Uuid,
+    pub page: StatusPage,
+    /// Starts at 1. It is also the ETag.
+    pub revision: i64,
+    pub created_at: i64,
+    pub updated_at: i64,
+}
+
+/// A stored post.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredPost {
+    pub page_id: Uuid,
+    pub incident_id: Option<Uuid>,
+    pub post: Post,
+    /// Starts at 1. It is also the ETag.
+    pub revision: i64,
+    pub created_at: i64,
+    pub updated_at: i64,
+}
+
+pub const STATUS_PAGES: Table<StoredPage> = Table {
+    get: "SELECT * FROM status_pages WHERE organisation_id = $1 AND id = $2",
+    lock: "SELECT * FROM status_pages WHERE organisation_id = $1 AND id = $2 FOR UPDATE",
+    list: "SELECT * FROM status_pages WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT $3",
+    newest_first: false,
+    count: "SELECT COUNT(*) AS found FROM status_pages WHERE organisation_id = $1",
+    insert:
+        "INSERT INTO status_pages (organisation_id, id, name, title, published, parts, revision,
+            created_at, updated_at, host, networks, appearance, password, published_with_password,
+            response_times, maintenance)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)",
+    update:
+        "UPDATE status_pages SET name = $3, title = $4, published = $5, parts = $6, revision = $7,
+            created_at = $8, updated_at = $9, host = $10, networks = $11, appearance = $12,
+            password = $13, published_with_password = $14, response_times = $15, maintenance = $16
+        WHERE organisation_id = $1 AND id = $2",
+    read: read_page,
+};
+
+pub const STATUS_POSTS: Table<StoredPost> = Table {
+    get: "SELECT * FROM status_posts WHERE organisation_id = $1 AND id = $2",
+    lock: "SELECT * FROM status_posts WHERE organisation_id = $1 AND id = $2 FOR UPDATE",
+    list: "SELECT * FROM status_posts WHERE organisation_id = $1 AND id < $2
+        AND ($4 IS NULL OR incident_id = $4) ORDER BY id DESC LIMIT $3",
+    newest_first: true,
+    count: "SELECT COUNT(*) AS found FROM status_posts WHERE organisation_id = $1",
+    insert: "INSERT INTO status_posts (organisation_id, id, page_id, kind, title, parts, starts_at,
+            ends_at, updates, revision, created_at, updated_at, incident_id, from_window)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
+    update:
+        "UPDATE status_posts SET page_id = $3, kind = $4, title = $5, parts = $6, starts_at = $7,
+            ends_at = $8, updates = $9, revision = $10, created_at = $11, updated_at = $12,
+            incident_id = $13, from_window = $14
+        WHERE organisation_id = $1 AND id = $2",
+    read: read_post,
+};
+
+/// The page with this name in its address, and its organisation.
+pub async fn by_name(tx: &mut Tx, name: &str) -> Result<Option<(Uuid, StoredPage)>, StoreError> {
+    const SQL: &str = "SELECT * FROM status_pages WHERE name = $1";
+    let row = tx.fetch_optional(SQL, params![name]).await?;
+    row.as_ref().map(read_owned).transpose()
+}
+
+/// The published page that has or had this name, and its organisation.
+pub async fn at_address(tx: &mut Tx, name: &str) -> Result<Option<(Uuid, StoredPage)>, StoreError> {
+    let found = match by_name(tx, name).await? {
+        Some(found) => Some(found),
+        None => former_names::page(tx, name).await?,
+    };
+    Ok(found.filter(|(_, stored)| stored.page.published))
+}
+
+/// The page that has this host name.
+pub async fn at_host(tx: &mut Tx, host: &str) -> Result<Option<Uuid>, StoreError> {
+    const SQL: &str = "SELECT id FROM status_pages WHERE host = $1";
+    tx.fetch_optional(SQL, params![host]).await?.map(|row| row.get("id")).transpose()
+}
+
+/// The names of all published pages.
+pub async fn published(tx: &mut Tx) -> Result<Vec<String>, StoreError> {
+    const SQL: &str =
+        "SELECT name FROM status_pages WHERE published OR published_with_password ORDER BY name";
+    let rows = tx.fetch_all(SQL, params![]).await?;
+    rows.iter().map(|row| row.get("name")).collect()
+}
+
+/// The names of pages with their own host, by host: the present one, then the former ones.
+/// Unpublished pages are included, because their host serves nothing else.
+pub async fn hosts(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
+    const SQL: &str = "SELECT p.name, p.host, f.name AS former FROM status_pages p
+        LEFT JOIN former_page_names f ON f.organisation_id = p.organisation_id AND f.page_id = p.id
+            AND NOT EXISTS (SELECT 1 FROM status_pages o WHERE o.name = f.name)
+        WHERE p.host IS NOT NULL";
+    let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for row in &tx.fetch_all(SQL, params![]).await? {
+        let names = hosts.entry(row.get("host")?).or_insert(vec![row.get("name")?]);
+        names.extend(row.get::<Option<String>>("former")?);
+    }
+    Ok(hosts)
+}
+
+/// The newest posts of a page that began at `since` or later.
+pub async fn posts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    page_id: Uuid,
+    since: i64,
+) -> Result<Vec<Post>, StoreError> {
+    const SQL: &str = "SELECT * FROM status_posts
+        WHERE organisation_id = $1 AND page_id = $2 AND starts_at >= $3
+        ORDER BY starts_at DESC LIMIT $4";
+    let values = params![organisation_id, page_id, since, limits::SHOWN_POSTS];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter().map(|row| read_post(row).map(|stored| stored.post)).collect()
+}
+
+/// Gives the posts of a page the new names of its parts.
+pub async fn rename_parts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    page_id: Uuid,
+    renamed: &BTreeMap<&str, &str>,
+) -> Result<(), StoreError> {
+    const PLAIN: &str = "SELECT id, parts FROM status_posts
+        WHERE organisation_id = $1 AND page_id = $2";
+    const LOCKING: &str = "SELECT id, parts FROM status_posts
+        WHERE organisation_id = $1 AND page_id = $2 FOR UPDATE";
+    const UPDATE: &str = "UPDATE status_posts SET parts = $3, revision = revision + 1
+        WHERE organisation_id = $1 AND id = $2";
+    if renamed.is_empty() {
+        return Ok(());
+    }
+    let sql = tx.for_update(PLAIN, LOCKING);
+    for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
+        let (id, before): (Uuid, Vec<String>) = (row.get("id")?, row.json("parts")?);
+        let parts: Vec<&str> =
+            before.iter().map(|name| renamed.get(name.as_str()).copied().unwrap_or(name)).collect();
+        if parts != before {
+            tx.execute(UPDATE, params![organisation_id, id, json_text("parts", &parts)?]).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Deletes a post.
+pub async fn delete_post(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<(), StoreError> {
+    for sql in [
+        "DELETE FROM status_letters WHERE organisation_id = $1 AND post_id = $2",
+        "DELETE FROM status_posts WHERE organisation_id = $1 AND id = $2",
+    ] {
+        tx.execute(sql, params![organisation_id, id]).await?;
+    }
+    Ok(())
+}
+
+/// Deletes a page with its posts and subscribers.
+pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<(), StoreError> {
+    for sql in [
+        "DELETE FROM status_letters WHERE organisation_id = $1 AND subscriber_id IN
+            (SELECT id FROM status_subscribers WHERE organisation_id = $1 AND page_id = $2)",
+        "DELETE FROM status_subscribers WHERE organisation_id = $1 AND page_id = $2",
+        "DELETE FROM status_posts WHERE organisation_id = $1 AND page_id = $2",
+        "DELETE FROM status_announcements WHERE organisation_id = $1 AND page_id = $2",
+        "DELETE FROM former_page_names WHERE organisation_id = $1 AND page_id = $2",
+        "DELETE FROM status_pages WHERE organisation_id = $1 AND id = $2",
+    ] {
+        tx.execute(sql, params![organisation_id, id]).await?;
+    }
+    Ok(())
+}
+
+fn read_owned(row: &Row) -> Result<(Uuid, StoredPage), StoreError> {
+    Ok((row.get("organisation_id")?, read_page(row)?))
+}
+
+fn read_page(row: &Row) -> Result<StoredPage, StoreError> {
+    let is_protected = row.get::<Option<String>>("password")?.is_some();
+    let page = StatusPage {
+        name: row.get("name")?,
+        title: row.get("title")?,
+        published: row.get(if is_protected { "published_with_password" } else { "published" })?,
+        host: row.get("host")?,
+        networks: row.json("networks")?,
+        password: is_protected.then(|| row.json("password")).transpose()?,
+        appearance: row.json("appearance")?,
+        response_times: row.json("response_times")?,
+        maintenance: row.word("maintenance")?,
+        ..StatusPage::default()
+    };
+    Ok(StoredPage {
+        id: row.get("id")?,
+        page: page.with_sections(row.json("parts")?),
+        revision: row.get("revision")?,
+        created_at: row.get("created_at")?,
+        updated_at: row.get("updated_at")?,
+    })
+}
+
+fn read_post(row: &Row) -> Result<StoredPost, StoreError> {
+    Ok(StoredPost {
+        page_id: row.get("page_id")?,
+        incident_id: row.get("incident_id")?,
+        post: Post {
+            id: row.get("id")?,
+            kind: row.word("kind")?,
+            title: row.get("title")?,
+            parts: row.json("parts")?,
+            starts_at: row.get("starts_at")?,
+            ends_at: row.get("ends_at")?,
+            updates: row.json("updates")?,
+            from_window: row.get("from_window")?,
+        }
+        .normalised(),
+        revision: row.get("revision")?,
+        created_at: row.get("created_at")?,
+        updated_at: row.get("updated_at")?,
+    })
+}
+
+impl Record for StoredPage {
+    fn id(&self) -> Uuid {
+        self.id
+    }
+
+    fn revision(&self) -> i64 {
+        self.revision
+    }
+
+    fn revise(&mut self, now: i64) {
+        self.revision += 1;
+        self.updated_at = now;
+    }
+
+    fn values(&self) -> Result<Vec<Value>, StoreError> {
+        let page = &self.page;
+        Ok(params![
+            self.id,
+            &page.name,
+            &page.title,
+            page.published && page.password.is_none(),
+            json_text("parts", &page.sections())?,
+            self.revision,
+            self.created_at,
+            self.updated_at,
+            page.host.clone(),
+            json_text("networks", &page.networks)?,
+            json_text("appearance", &page.appearance)?,
+            page.password.as_ref().map(|it| json_text("password", it)).transpose()?,
+            page.published && page.password.is_some(),
+            json_text("response_times", &page.response_times)?,
+            page.maintenance.as_str()
+        ])
+    }
+}
+
+impl Record for StoredPost {
+    fn id(&self) -> Uuid {
+        self.post.id
+    }
+
+    fn revision(&self) -> i64 {
+        self.revision
+    }
+
+    fn revise(&mut self, now: i64) {
+        self.revision += 1;
+        self.updated_at = now;
+    }
+
+    fn values(&self) -> Result<Vec<Value>, StoreError> {
+        let post = &self.post;
+        Ok(params![
+            post.id,
+            self.page_id,
+            post.kind.as_str(),
+            &post.title,
+            json_text("parts", &post.parts)?,
+            post.starts_at,
+            post.ends_at,
+            json_text("updates", &post.updates)?,
+            self.revision,
+            self.created_at,
+            self.updated_at,
+            self.incident_id,
+            post.from_window
+        ])
+    }
+}
