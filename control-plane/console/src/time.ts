@@ -53,7 +53,7 @@ export function clock(at: string | number | Date): string {
 }
 
 export function full(at: string | number): string {
-  return `${new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium", ...zone() })}${utc.value ? " UTC" : ""}`;
+  return `${new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23", ...zone() })}${utc.value ? " UTC" : ""}`;
 }
 
 const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };

@@ -40,7 +40,7 @@ export function OnCall({ incident, next: { data, error }, reload }: Props & { ne
         {data?.suppression ? <Suppressed incident={incident} hold={data.suppression} reload={reload} /> : <Silence incident={incident} reload={reload} />}
       </Tile>
       <Tile icon={BellRing} title="Next escalation">
-        {error ? <p class="refusal" role="alert">This is not known. {sentence(error)}</p> : data && <Next next={data} />}
+        {error ? <p class="refusal" role="alert">This is not known. {sentence(error)}</p> : data && <Next incident={incident} next={data} />}
       </Tile>
     </div>
   );
@@ -103,15 +103,19 @@ function Suppressed({ incident, hold, reload }: Props & { hold: Hold }): JSX.Ele
 
 const when = ({ at }: FollowUp): string => (Date.parse(at) - now() < 1000 ? "now" : `in ${span(Date.parse(at) - now())}`);
 
-function Next({ next: { escalation, reminder, unacknowledged } }: { next: IncidentFollowUps }): JSX.Element {
+function whyNone({ flapping, notified }: Incident, unacknowledged: number): ComponentChildren {
+  if (unacknowledged === 0) return "An acknowledged incident does not escalate.";
+  if (flapping?.resolves_at) return "It does not escalate while it is up.";
+  return notified ? <>No <a href={href("/notifications")}>route</a> has a further step for it now.</> : "Escalation counts from the first notification.";
+}
+
+function Next({ incident, next: { escalation, reminder, unacknowledged } }: { incident: Incident; next: IncidentFollowUps }): JSX.Element {
   const disabled = new Set([escalation, reminder].flatMap((one) => one?.disabled_channels ?? []));
   return (
     <>
       <p class="statement">{escalation ? `${escalation.channels.join(", ")} ${when(escalation)}` : unacknowledged === 0 ? "Stopped" : "None planned"}</p>
       <p class="hint">
-        {escalation
-          ? `At ${stamp(escalation.at, now())}, by step ${escalation.step} of the route ${escalation.route}.`
-          : unacknowledged === 0 ? "An acknowledged incident does not escalate." : <>No <a href={href("/notifications")}>route</a> has a further step for it now.</>}
+        {escalation ? `At ${stamp(escalation.at, now())}, by step ${escalation.step} of the route ${escalation.route}.` : whyNone(incident, unacknowledged)}
       </p>
       {reminder && <p class="reminder">Reminder to <b>{reminder.channels.join(", ")}</b> {when(reminder)}</p>}
       {[...disabled].map((name) => <p key={name} class="refusal">{name} is disabled, and will not be notified.</p>)}

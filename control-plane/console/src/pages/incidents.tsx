@@ -37,13 +37,14 @@ export function Incidents(): JSX.Element {
   // An incident that has long been open may be behind the first page.
   const isWhole = !(state || subject || monitor || group || cursor);
   const allOpen = useContext(OpenIncidents).data?.items;
-  const days = Map.groupBy(data?.items ?? [], dayOf);
+  // An outage that is found late has a newer id than its time.
+  const days = Map.groupBy((data?.items ?? []).toSorted((a, b) => Date.parse(b.started_at) - Date.parse(a.started_at)), dayOf);
   const listed = new Set(data?.items.map((incident) => incident.id));
   const open = [...(days.get("Open") ?? []), ...(isWhole && data ? (allOpen ?? []).filter((incident) => !listed.has(incident.id)) : [])];
   days.delete("Open");
   return (
     <Page title="Incidents">
-      <div class="filter">
+      <div class="filter incident-filter">
         <Tabs label="State" value={state} options={STATES} choose={(word) => narrow({ state: word, cursor: null })} />
         <Tabs label="About" value={subject} options={SUBJECTS} choose={(word) => narrow({ subject: word, cursor: null })} />
         {(monitor || group) && <a class="button" href={href("/incidents")}>Only one {group ? "group" : "monitor"}. Show all</a>}

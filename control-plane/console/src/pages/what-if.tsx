@@ -63,8 +63,8 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
   };
   return (
     <>
+      <div class="standing"><p>Choose another policy. The stored results say whom it would have notified. Nothing changes until you use it.</p></div>
       <Card>
-        <p class="hint">Choose another policy. The stored results say whom it would have notified. Nothing changes until you use it.</p>
         <Sections sections={SECTIONS} kind={kind} scope={spec} problems={problems} change={setSpec} />
         <Rest problems={problems} shown={options.flatMap(fieldsOf)} />
         <div class="inline">
@@ -82,10 +82,10 @@ function Compared({ seen }: { seen: Backtest }): JSX.Element {
   const { against_present: compared } = seen;
   return (
     <Card title="Compared with the present policy">
-      <p role="status">{seen.summary}</p>
-      <dl class="numbers">
+      <div class="standing"><p role="status">{seen.summary}</p></div>
+      <dl class="uptimes">
         {(["same", "saved", "new", "missed"] as const).map((word) => (
-          <div key={word} title={DIFFERENCE[word]?.[1]}><dt>{DIFFERENCE[word]?.[0]}</dt><dd>{compared[word]}</dd></div>
+          <div key={word}><dt>{DIFFERENCE[word]?.[0]}</dt><dd>{compared[word]}<small>{DIFFERENCE[word]?.[1]}</small></dd></div>
         ))}
       </dl>
       {compared.items.length > 0 && (

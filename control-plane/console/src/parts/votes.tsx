@@ -1,6 +1,7 @@
 // How the regions voted.
 import type { JSX } from "preact";
 import type { VoteCount } from "../api/types";
+import { sentence } from "../errors";
 import type { State } from "../words";
 import { Badge, Glyph, toState } from "./glyph";
 import "./votes.css";
@@ -25,7 +26,7 @@ export const EachVote = ({ vote }: { vote: VoteCount }): JSX.Element => (
     {vote.votes.map((one) => (
       <li key={one.region} class={toState(one.state)}>
         <h3>{one.region} <Badge state={toState(one.state)} /></h3>
-        <p>{one.why}</p>
+        <p>{sentence(one.why)}</p>
         {one.message && <small class="message">{one.message}</small>}
       </li>
     ))}
