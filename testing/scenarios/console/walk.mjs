@@ -106,14 +106,14 @@ async function invite(page) {
 async function publish(page) {
   await page.goto(`${BASE}/ui/status-pages`);
   await page.getByRole("button", { name: "New page" }).click();
-  await page.getByLabel("Title", { exact: true }).fill("Acme");
+  await page.getByRole("textbox", { name: /^Title/ }).fill("Acme");
   await page.getByLabel("Address").fill("acme");
-  await page.getByLabel("Component", { exact: true }).fill("Checkout");
+  await page.getByRole("textbox", { name: /^Component/ }).fill("Checkout");
   await page.getByRole("combobox", { name: "Monitors" }).fill("shop,");
   await page.frameLocator("iframe").getByText("Checkout").first().waitFor(WITHIN);
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Write a post").click();
-  await page.getByLabel("Title", { exact: true }).fill("Payments are slow");
+  await page.getByRole("textbox", { name: /^Title/ }).fill("Payments are slow");
   await page.getByLabel("What customers should know").fill("We are looking into it.");
   await page.getByLabel("Checkout").check();
   await page.getByRole("button", { name: "Post", exact: true }).first().click();
