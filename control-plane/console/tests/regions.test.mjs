@@ -5,7 +5,7 @@ import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { cellOf, changeNote, isOdd, mostUnusual, presentOf } = (await runnerImport("./src/comparison.ts")).module;
-const { incidentBadge, incidentState } = (await runnerImport("./src/incident.ts")).module;
+const { incidentBadge, incidentState, otherReasons } = (await runnerImport("./src/incident.ts")).module;
 const { around, between, rangeOf } = (await runnerImport("./src/range.ts")).module;
 const { SIZE, scaleOf } = (await runnerImport("./src/scale.ts")).module;
 const { standing } = (await runnerImport("./src/standing.ts")).module;
@@ -95,4 +95,16 @@ test("a chart has room for every duration, and is logarithmic if they are far ap
 test("zooming stops at now and at five seconds", () => {
   assert.deepEqual(around(NOW, 60_000, NOW), { from: NOW - 60_000, to: NOW });
   assert.deepEqual(between(10_100, 9900, NOW), { from: 7500, to: 12_500 });
+});
+
+test("a flapping incident is neither red nor green while its monitor is up", () => {
+  const incident = { verdict: "down", subject: { kind: "monitor" }, regions: [], flapping: { resolves_at: "2026-01-01T00:00:00Z" } };
+  assert.deepEqual([incidentState(incident), incidentBadge(incident)], ["degraded", "Flapping"]);
+  assert.equal(incidentState({ ...incident, flapping: { resolves_at: null } }), "down");
+});
+
+test("the reasons of a decision leave out the count of the regions", () => {
+  const arithmetic = "0 of 3 regions down; the quorum is 2";
+  const reasons = [arithmetic, `the verdict is up: ${arithmetic}`, "it did not get worse"];
+  assert.deepEqual(otherReasons({ reasons, vote: { arithmetic } }), ["The verdict is up.", "It did not get worse."]);
 });

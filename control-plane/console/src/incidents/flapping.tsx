@@ -17,7 +17,7 @@ export function Flapping({ incident, flapping, reload }: { incident: Incident; f
         <h2>{resolves_at ? `Up again. It resolves at ${stamp(resolves_at, now())}, in ${span(left)}, unless it fails before` : "It is flapping, and is not up now"}</h2>
         <p>
           {changes > 0 && `It went down or came back ${changes} times or more within ${duration(within)}. `}
-          So that nobody is notified of each change, it stays open until it has been up for {duration(settle)}.
+          It stays open until it has been up for {duration(settle)}.
         </p>
         {resolves_at && <progress aria-label="Time up" max={whole} value={whole - left} />}
       </div>

@@ -52,12 +52,14 @@ export function Lanes({ lanes, began }: { lanes: IncidentLanes; began: number })
       {lanes.regions.map(({ region, spans }) => {
         const parts = spans.filter((part) => Date.parse(part.to) > from && Date.parse(part.from) < to);
         const failed = parts.findLast((part) => part.state === "down") ?? parts.findLast((part) => part.state !== "up");
+        const last = toState(parts.at(-1)?.state ?? "unknown");
+        const seen = failed && (failed.message || reason(failed.reason));
         return (
           <div class="lane" key={region}>
             <div class="lane-name">
-              <Glyph state={toState((failed ?? parts.at(-1))?.state ?? "unknown")} label />
+              <Glyph state={last} label />
               <b>{region}</b>
-              <small>{failed && (failed.message || reason(failed.reason))}</small>
+              <small>{seen && (failed?.state === last ? seen : `before: ${seen}`)}</small>
             </div>
             <div class="track">
               {parts.map((part) => (

@@ -41,8 +41,8 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
       badge={<Badge state={incidentState(incident)}>{incidentBadge(incident)}</Badge>}
       actions={<Action act={postMortem}>Post-mortem</Action>}>
       <Headline incident={incident} lead={data.group?.lead} />
-      {incident.flapping && <Flapping incident={incident} flapping={incident.flapping} reload={reload} />}
       <OnCall incident={incident} next={next} reload={reload} />
+      {incident.flapping && <Flapping incident={incident} flapping={incident.flapping} reload={reload} />}
       {lanes.data && lanes.data.regions.length > 0 && <Lanes lanes={lanes.data} began={began} />}
       <Evidence id={id} isOver={incident.state === "resolved"} />
       <IncidentPaths id={id} />

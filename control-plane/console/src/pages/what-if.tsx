@@ -9,7 +9,7 @@ import { POLICY, REGIONS } from "../monitor-form/fields/policy";
 import { type Spec, fieldsOf, shownOptions, valueAt, withValue } from "../monitor-form/option";
 import { Sections } from "../monitor-form/sections";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
-import { Card, Nothing, Page } from "../parts/page";
+import { Card, Nothing, Page, Scrolls } from "../parts/page";
 import { Time } from "../parts/time";
 import { go } from "../routes";
 import { span } from "../time";
@@ -89,7 +89,7 @@ function Compared({ seen }: { seen: Backtest }): JSX.Element {
         ))}
       </dl>
       {compared.items.length > 0 && (
-        <div class="scrolls" tabIndex={0} role="region" aria-label="Outages">
+        <Scrolls label="Outages">
           <table>
             <thead><tr><th>Began</th><th>Notified</th><th class="number">Now after</th><th class="number">Then after</th><th>Why</th></tr></thead>
             <tbody>
@@ -104,7 +104,7 @@ function Compared({ seen }: { seen: Backtest }): JSX.Element {
               ))}
             </tbody>
           </table>
-        </div>
+        </Scrolls>
       )}
       {seen.unknown.map((sentence) => <p class="hint" key={sentence}>{sentence}</p>)}
     </Card>
