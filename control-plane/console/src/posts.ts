@@ -1,25 +1,36 @@
-// The states of posts on status pages.
-import type { PostKind, PostState, StatusPost } from "./api/types";
+// The states of posts on status pages, and the components that they name.
+import type { PostKind, PostState, StatusPage, StatusPagePart, StatusPost } from "./api/types";
 
-export const STATE_NAMES: Record<PostState, string> = {
+/** The API writes `cancelled` as `over` with a flag. */
+export type ShownState = PostState | "cancelled";
+
+export const STATE_NAMES: Record<ShownState, string> = {
   planned: "Planned",
   under_way: "Under way",
   looking: "Looking into it",
   found: "Cause found",
   watching: "Watching the repair",
   over: "Over",
+  cancelled: "Cancelled",
 };
 
-export const STATES: Record<PostKind, [PostState, ...PostState[]]> = {
+export const STATES: Record<PostKind, [ShownState, ...ShownState[]]> = {
   incident: ["looking", "found", "watching", "over"],
-  maintenance: ["planned", "under_way", "over"],
+  maintenance: ["planned", "under_way", "over", "cancelled"],
 };
+
+export const shownState = ({ state, cancelled }: { state: PostState; cancelled?: boolean }): ShownState => (cancelled ? "cancelled" : state);
+
+export const sentState = (state: ShownState): { state: PostState; cancelled?: boolean } => (state === "cancelled" ? { state: "over", cancelled: true } : { state });
 
 /** The state that visitors see at `now`. Planned work begins and ends by itself. */
-export function stateOf({ kind, updates, starts_at, ends_at }: StatusPost, now: number): PostState {
-  const was = (state: PostState): boolean => updates.some((update) => update.state === state);
+export function stateOf({ kind, updates, starts_at, ends_at }: StatusPost, now: number): ShownState {
+  const was = (state: ShownState): boolean => updates.some((update) => shownState(update) === state);
+  if (was("cancelled")) return "cancelled";
   if (was("over")) return "over";
   if (kind === "incident") return updates.at(-1)?.state ?? "looking";
   if (ends_at && Date.parse(ends_at) <= now) return "over";
   return was("under_way") || Date.parse(starts_at) <= now ? "under_way" : "planned";
 }
+
+export const componentsOf = (page?: StatusPage): StatusPagePart[] => (page ? [...page.parts, ...page.groups.flatMap((group) => group.parts)] : []);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { BASE, WITHIN, browser, finish, inspect, inspectBothSizes, open, openAs } from "./browser.mjs";
+import { BASE, WITHIN, browser, finish, inspect, inspectBothSizes, newPage, open, openAs } from "./browser.mjs";
 import { pressAndAgree, typeExamples } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
@@ -112,7 +112,8 @@ async function silence(page) {
 async function createPage(page, site) {
   await page.goto(`${BASE}/ui/status-pages`);
   await click(page, "New page");
-  await click(page, "Add a link");
+  for (const name of ["Add a link", "Add a region"]) await click(page, name);
+  await control(page, "Region").selectOption("eu-west");
   await typePlaceholders(page);
   await type(page, "Monitors", "cards, db\n");
   for (const label of ["Visible from networks", "Sites that may embed it"]) await typeHint(page, label);
@@ -120,7 +121,8 @@ async function createPage(page, site) {
   await page.frameLocator("iframe").locator("header img").waitFor(WITHIN);
   await look(page, "page-form");
   await submit(page, "Save");
-  assert.deepEqual((await newest("status-pages")).groups[0].parts[0].monitors, ["cards", "db"]);
+  const { parts, groups, response_times } = await newest("status-pages");
+  assert.deepEqual([parts[0].monitors, groups, response_times], [["cards", "db"], [], [{ region: "eu-west", label: "Europe" }]]);
   await saveUnchanged(page, "/status/store", "status-pages");
   await control(page, "Host of its own").clear();
   await type(page, "Visible from networks", "127.0.0.1\n");
@@ -223,6 +225,36 @@ async function viewerSeesNoButtons(owner) {
   await page.context().close();
 }
 
+async function cancelWork(page) {
+  await page.goto(`${BASE}/ui/status-pages`);
+  await click(page, "Cancel the work");
+  await submit(page, "Post");
+  await page.locator(".badge", { hasText: "Cancelled" }).waitFor(WITHIN);
+  await publishedText("Cancelled");
+}
+
+async function protect(page) {
+  const edit = () => click(page.locator("li", { hasText: "/status/store" }), "Edit");
+  await edit();
+  await type(page, "Password", "open sesame");
+  await submit(page, "Save");
+  await saveUnchanged(page, "/status/store", "status-pages");
+  await published("the status 401", (answer) => answer.status === 401);
+  const visitor = await newPage({ javaScriptEnabled: false });
+  await visitor.goto(PUBLIC);
+  for (const [password, answer] of [["a guess", "This password is wrong."], ["open sesame", "Get updates"]]) {
+    await visitor.getByLabel("Password").fill(password);
+    await click(visitor, "Show the page");
+    await visitor.getByText(answer).waitFor(WITHIN);
+  }
+  await visitor.getByRole("link", { name: "Get updates" }).click();
+  await visitor.getByLabel("Your e-mail address").waitFor(WITHIN);
+  await visitor.context().close();
+  await page.getByLabel("Remove the password").check();
+  await submit(page, "Save");
+  await publishedText("Get updates");
+}
+
 async function replaceLogo(page) {
   await page.goto(`${BASE}/ui/status-pages`);
   const edit = () => click(page.locator("li", { hasText: "/status/store" }), "Edit");
@@ -264,6 +296,8 @@ await visit(page);
 await runsNoScript();
 assert.deepEqual([await isFramedBy(site), await isFramedBy(await framingSite())], [true, false]);
 await viewerSeesNoButtons(page);
+await cancelWork(page);
+await protect(page);
 await replaceLogo(page);
 await removeAll(page);
 await finish();

@@ -33,10 +33,10 @@ export function StatusPages(): JSX.Element {
 
 function PageLine({ page, edit, reload }: { page: StatusPage; edit: (page: StatusPage) => void; reload: () => void }): JSX.Element {
   return (
-    <li class="channel">
+    <li class="channel" id={page.id}>
       <span class="grow">
-        <b>{page.title}</b> <small>/status/{page.name}{page.published ? "" : ", not published"}</small>
-        {page.unknown_monitors.length > 0 && <span class="rule">no monitor is called {page.unknown_monitors.join(", ")}</span>}
+        <b>{page.title}</b> <small>/status/{page.name}</small> {!page.published && <span class="badge">Not published</span>} {page.password && <span class="badge">Password</span>}
+        {page.unknown_monitors.length > 0 && <span class="rule">No monitor is called {page.unknown_monitors.join(", ")}.</span>}
       </span>
       <span class="inline">
         {page.published && <a class="button small" href={`${BASE_PATH}/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}

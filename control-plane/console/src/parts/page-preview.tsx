@@ -15,6 +15,9 @@ const completed = (page: NewStatusPage): NewStatusPage => ({
   name: page.name || "preview",
   title: page.title || "Title",
   host: null,
+  password: undefined,
+  parts: page.parts?.filter((part) => part.name),
+  response_times: page.response_times?.filter((one) => one.region && one.label),
   links: page.links?.filter((link) => link.title && link.url),
   groups: page.groups?.map((group) => ({ name: group.name || "Group", parts: group.parts.filter((part) => part.name) })),
 });

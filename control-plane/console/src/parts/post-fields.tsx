@@ -1,7 +1,7 @@
 // The fields that the forms of posts share.
 import type { JSX } from "preact";
-import type { PostKind, PostState, StatusPage } from "../api/types";
-import { STATES, STATE_NAMES } from "../posts";
+import type { PostKind, StatusPage } from "../api/types";
+import { STATES, STATE_NAMES, type ShownState, componentsOf } from "../posts";
 import type { Change } from "./draft";
 import { Field, type Problems } from "./form";
 import { CheckGroup, LOCAL_ZONE, SelectField, TextField, TimeField } from "./inputs";
@@ -14,7 +14,7 @@ export interface Subject {
 }
 
 export interface News {
-  state: PostState;
+  state: ShownState;
   text: string;
 }
 
@@ -27,7 +27,7 @@ interface FieldsProps<T> {
 
 export function SubjectFields({ kind, page, value, change, problems }: FieldsProps<Subject> & { page?: StatusPage }): JSX.Element {
   const { parts } = value;
-  const all = new Set([...(page?.groups.flatMap((group) => group.parts.map((part) => part.name)) ?? []), ...parts]);
+  const all = new Set([...componentsOf(page).map((part) => part.name), ...parts]);
   return (
     <>
       <div class="field-row">

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { live } from "../api/board";
 import { api, byId, now } from "../api/client";
 import type { Incident, PostKind, StatusPage, StatusPost } from "../api/types";
-import { STATES, stateOf } from "../posts";
+import { STATES, componentsOf, sentState, shownState, stateOf } from "../posts";
 import { instant, wallTime } from "../wall-time";
 import { useDraft } from "./draft";
 import { Form, Tabs } from "./form";
@@ -17,10 +17,10 @@ const HOUR_MS = 3_600_000;
 
 const shownFields = (kind: PostKind): string[] => ["page", "title", "starts_at", "updates", ...(kind === "maintenance" ? ["ends_at"] : [])];
 
-/** The parts of a page that have the monitor of an incident, also after a rename. */
+/** The components of a page that have the monitor of an incident, also after a rename. */
 function affected(page?: StatusPage, incident?: Incident): string[] {
   const name = incident && live.value?.items.get(incident.subject.id)?.name;
-  return page?.groups.flatMap((group) => group.parts).filter((part) => name && part.monitors?.includes(name)).map((part) => part.name) ?? [];
+  return componentsOf(page).filter((part) => name && part.monitors?.includes(name)).map((part) => part.name);
 }
 
 function startOf(kind: PostKind): { kind: PostKind; state: News["state"]; from: string; to: string } {
@@ -44,7 +44,7 @@ export function NewPost({ pages, incident, done }: { pages: StatusPage[]; incide
     const ends_at = kind === "maintenance" ? instant(draft.to) : undefined;
     // A post that is written afterwards lasts as long as its incident did.
     const at = state === "over" ? incident?.resolved_at : undefined;
-    await api.POST("/status-posts", { body: { page, kind, title, parts, starts_at, ends_at, incident_id: incident?.id, updates: [{ at, state, text }] } });
+    await api.POST("/status-posts", { body: { page, kind, title, parts, starts_at, ends_at, incident_id: incident?.id, updates: [{ at, ...sentState(state), text }] } });
     done();
   };
   return (
@@ -62,17 +62,17 @@ export function NewPost({ pages, incident, done }: { pages: StatusPage[]; incide
   );
 }
 
-export function NewUpdate({ post, done }: { post: StatusPost; done: () => void }): JSX.Element {
+export function NewUpdate({ post, first = {}, done }: { post: StatusPost; first?: Partial<News>; done: () => void }): JSX.Element {
   // Until a state is chosen, it follows the post, which a colleague may update.
-  const [typed, change] = useDraft<Partial<News>>(() => ({}));
-  const body = { state: typed.state ?? stateOf(post, now()), text: typed.text ?? "" };
+  const [typed, change] = useDraft(() => first);
+  const news = { state: typed.state ?? stateOf(post, now()), text: typed.text ?? "" };
   const send = async (): Promise<void> => {
-    await api.POST("/status-posts/{id}/updates", { ...byId(post.id), body });
+    await api.POST("/status-posts/{id}/updates", { ...byId(post.id), body: { ...sentState(news.state), text: news.text } });
     done();
   };
   return (
     <Form send={send} submit="Post" cancel={done} shown={["state", "text"]}>
-      {(problems) => <NewsFields kind={post.kind} label="What is new" value={body} change={change} problems={problems} />}
+      {(problems) => <NewsFields kind={post.kind} label="What is new" value={news} change={change} problems={problems} />}
     </Form>
   );
 }
@@ -80,11 +80,11 @@ export function NewUpdate({ post, done }: { post: StatusPost; done: () => void }
 export function PostCorrection({ post, page, done }: { post: StatusPost; page?: StatusPage; done: () => void }): JSX.Element {
   const [{ id, revision, kind, ...stored }] = useState(post);
   const [draft, change] = useDraft(() => ({ title: post.title, parts: post.parts, from: wallTime(post.starts_at), to: post.ends_at ? wallTime(post.ends_at) : "" }));
-  const [updates, setUpdates] = useState(() => post.updates.map((update) => ({ ...update, time: wallTime(update.at) })));
+  const [updates, setUpdates] = useState(() => post.updates.map((update) => ({ at: update.at, time: wallTime(update.at), state: shownState(update), text: update.text })));
   const blank = { at: new Date(now()).toISOString(), time: wallTime(now()), state: stateOf(post, now()), text: "" };
   const send = async (): Promise<void> => {
     const times = { starts_at: instant(draft.from, stored.starts_at), ends_at: kind === "maintenance" ? instant(draft.to, stored.ends_at) : undefined };
-    const body = { ...times, title: draft.title, parts: draft.parts, updates: updates.map(({ time, at, state, text }) => ({ at: instant(time, at), state, text })) };
+    const body = { ...times, title: draft.title, parts: draft.parts, updates: updates.map(({ time, at, state, text }) => ({ at: instant(time, at), ...sentState(state), text })) };
     await api.PATCH("/status-posts/{id}", { ...byId(id, revision), body });
     done();
   };

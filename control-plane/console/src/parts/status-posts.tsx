@@ -13,11 +13,13 @@ import { Action } from "./form";
 import { Card, Nothing } from "./page";
 import { NewPost, NewUpdate, PostCorrection } from "./post-forms";
 
+const CANCELLATION = { state: "cancelled", text: "This work will not take place." } as const;
+
 export function StatusPosts({ title, pages, incident }: { title: string; pages: StatusPage[]; incident?: Incident }): JSX.Element {
   const [cursor, setCursor] = useState<string>();
   const [isWriting, setWriting] = useState(false);
   const { data, error, reload } = useLoad("/status-posts", { query: { cursor, incident_id: incident?.id } }, 10);
-  // The list of monitors says which parts an incident affects.
+  // The list of monitors says which components an incident affects.
   const write = <button type="button" class="button small" disabled={incident && !live.value} onClick={() => setWriting(true)}>Write a post</button>;
   return (
     <Card title={title} aside={may("editor") && !isWriting && write}>
@@ -34,7 +36,7 @@ export function StatusPosts({ title, pages, incident }: { title: string; pages: 
 }
 
 function Post({ post, page, incident, reload }: { post: StatusPost; page?: StatusPage; incident?: Incident; reload: () => void }): JSX.Element {
-  const [form, setForm] = useState<"update" | "correction">();
+  const [form, setForm] = useState<"update" | "cancellation" | "correction">();
   const state = stateOf(post, now());
   const done = (): void => {
     setForm(undefined);
@@ -44,18 +46,24 @@ function Post({ post, page, incident, reload }: { post: StatusPost; page?: Statu
     <li class="channel">
       <div class="grow">
         <b>{post.title}</b> <span class={post.kind === "incident" && state !== "over" ? "badge down" : "badge"}>{STATE_NAMES[state]}</span>
-        <p class="hint">{page?.title ?? post.page}, {full(post.starts_at)}{post.incident_id && !incident && <>, <a href={href(`/incidents/${post.incident_id}`)}>from an incident</a></>}</p>
+        <p class="hint">{page?.title ?? post.page}, {full(post.starts_at)}{post.incident_id && !incident && <>, <a href={href(`/incidents/${post.incident_id}`)}>from an incident</a></>}{post.from_window && ", from a repeating maintenance window"}</p>
         <p class="post-text">{post.updates.at(-1)?.text}</p>
         {incident?.end?.kind === "recovered" && state !== "over" && <span class="rule">The incident is resolved, but customers still see a disruption.</span>}
       </div>
       {may("editor") && !form && (
         <span class="inline">
-          {state !== "over" && <button type="button" class="button small" onClick={() => setForm("update")}>Add an update</button>}
+          {state !== "over" && state !== "cancelled" && <button type="button" class="button small" onClick={() => setForm("update")}>Add an update</button>}
+          {state === "planned" && <button type="button" class="button small" onClick={() => setForm("cancellation")}>Cancel the work</button>}
           <button type="button" class="button small" onClick={() => setForm("correction")}>Edit</button>
           <Action class="button small" sure={`Delete ${post.title}?`} act={async () => { await api.DELETE("/status-posts/{id}", byId(post.id)); reload(); }}>Delete</Action>
         </span>
       )}
-      {form && <div class="sunken whole-line">{form === "update" ? <NewUpdate post={post} done={done} /> : <PostCorrection post={post} page={page} done={done} />}</div>}
+      {form && (
+        <div class="sunken whole-line">
+          {form === "correction" ? <PostCorrection post={post} page={page} done={done} /> : <NewUpdate post={post} first={form === "cancellation" ? CANCELLATION : undefined} done={done} />}
+          {form === "cancellation" && post.from_window && <p class="hint">This changes only the status page. The window still suppresses notifications.</p>}
+        </div>
+      )}
     </li>
   );
 }

@@ -1,11 +1,10 @@
 // Status pages, posts, windows and silences. See coverage.test.mjs.
 const LISTED = { reason: "The list has the same fields." };
-const PAGE = { in: ["parts/page-editor.tsx", "parts/page-appearance.tsx"] };
-const POST = { in: ["parts/post-forms.tsx", "parts/post-fields.tsx"] };
+const PAGE = { in: ["parts/page-editor.tsx", "parts/page-content.tsx", "parts/page-appearance.tsx", "parts/page-access.tsx"] };
+const POST = { in: ["parts/post-forms.tsx", "parts/post-fields.tsx", "posts.ts"] };
 
 export default {
   "GET /maintenance-windows/{id}": LISTED,
-  "GET /silences/{id}": LISTED,
   "GET /status-posts/{id}": LISTED,
   "PATCH /maintenance-windows/{id}": { reason: "The form replaces the window, which can change every field." },
 
@@ -13,5 +12,6 @@ export default {
   StatusPageChange: PAGE,
   NewStatusPost: POST,
   StatusPostChange: POST,
+  NewStatusUpdate: POST,
   NewMaintenanceWindow: { in: ["parts/suppression-form.tsx", "parts/repeats.tsx"] },
 };
