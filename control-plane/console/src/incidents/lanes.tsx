@@ -36,7 +36,7 @@ function Pin({ kind, left }: { kind: string; left?: string }): JSX.Element {
 
 /** The beginning shows the seconds until people were notified. */
 export function Lanes({ lanes, began }: { lanes: IncidentLanes; began: number }): JSX.Element {
-  const [view, setView] = useState<"beginning" | "whole">("beginning");
+  const [view, setView] = useState<"beginning" | "whole">(lanes.marks.some((mark) => mark.kind === "resolved") ? "whole" : "beginning");
   const notified = lanes.marks.filter((mark) => mark.kind === "notified");
   const first = notified[0] ?? lanes.marks[0];
   const known = first ? Date.parse(first.at) : began;
