@@ -1,4 +1,6 @@
-//! The manual names each field of the resources in `docs/openapi.json`.
+//! The manual names each field of the resources in `docs/openapi.json`, and of webhooks.
+
+mod notifications;
 
 use std::collections::BTreeSet;
 
@@ -6,6 +8,7 @@ use pulldown_cmark::{Event, Parser};
 use serde_json::Value;
 
 use super::{Finding, Tree};
+use notifications::{CHANNELS, WEBHOOKS};
 
 const DOCUMENT: &str = "docs/openapi.json";
 
@@ -14,6 +17,16 @@ const PAGES: &[(&str, &[&str])] = &[
     ("MonitorSpec", &["docs/reference/monitors.md", "docs/reference/checks.md"]),
     ("NewNamedSecret", &["docs/guides/secrets.md"]),
     ("ImportRequest", &["docs/reference/imports.md"]),
+    ("NewChannel", &[CHANNELS]),
+    ("ChannelKind", &[CHANNELS]),
+    ("Incident", &[WEBHOOKS]),
+    ("SubjectKind", &[WEBHOOKS]),
+    ("NewRoute", &["docs/guides/notifications.md", "docs/guides/on-call.md"]),
+    ("NewSilence", &["docs/guides/maintenance.md"]),
+    ("NewMaintenanceWindow", &["docs/guides/maintenance.md"]),
+    ("NewStatusPage", &["docs/guides/status-pages.md"]),
+    ("NewObjective", &["docs/guides/slos.md"]),
+    ("NewReportSchedule", &["docs/guides/reports.md"]),
 ];
 
 /// Every resource has them, and `docs/reference/api.md` describes them once.
@@ -22,13 +35,16 @@ const COMMON: [&str; 2] = ["id", "revision"];
 const IGNORED: &str = "Ignored in requests.";
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    check_pages(tree, PAGES)
-}
-
-fn check_pages(tree: &Tree, table: &[(&str, &[&str])]) -> Vec<Finding> {
     let Some(text) = tree.text(DOCUMENT) else { return Vec::new() };
     let document: Value = serde_json::from_str(text).unwrap_or_default();
     let schemas = &document["components"]["schemas"];
+    let mut findings = check_pages(tree, schemas, PAGES);
+    findings.extend(notifications::check_kinds(tree, schemas));
+    findings.extend(notifications::check_body(tree));
+    findings
+}
+
+fn check_pages(tree: &Tree, schemas: &Value, table: &[(&str, &[&str])]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (name, pages) in table {
         let schema = &schemas[name];
@@ -38,13 +54,17 @@ fn check_pages(tree: &Tree, table: &[(&str, &[&str])]) -> Vec<Finding> {
         if wanted.is_empty() {
             findings.push(Finding::of(DOCUMENT, format!("has no schema {name} with fields")));
         }
-        let named: BTreeSet<String> =
-            pages.iter().filter_map(|page| tree.text(page)).flat_map(words_in_code).collect();
-        let missing = wanted.into_iter().filter(|it| !named.contains(*it) && !COMMON.contains(it));
-        let page = pages.first().unwrap_or(&DOCUMENT);
-        findings.extend(missing.map(|it| Finding::of(page, format!("lacks `{it}` of {name}"))));
+        let texts: Vec<&str> = pages.iter().filter_map(|page| tree.text(page)).collect();
+        findings.extend(lacking(pages.first().unwrap_or(&DOCUMENT), &texts, wanted, name));
     }
     findings
+}
+
+/// A finding at `page` for each of the `wanted` fields of `owner` that none of the `texts` names.
+fn lacking(page: &str, texts: &[&str], wanted: BTreeSet<&str>, owner: &str) -> Vec<Finding> {
+    let named: BTreeSet<String> = texts.iter().copied().flat_map(words_in_code).collect();
+    let missing = wanted.into_iter().filter(|it| !named.contains(*it) && !COMMON.contains(it));
+    missing.map(|it| Finding::of(page, format!("lacks `{it}` of {owner}"))).collect()
 }
 
 /// The fields of `schema` at every depth. `followed` has the references that are done.
@@ -91,15 +111,16 @@ fn words_in_code(page: &str) -> Vec<String> {
 mod tests {
     use super::*;
 
-    const SCHEMAS: &str = r##"{"components": {"schemas": {
+    const SCHEMAS: &str = r##"{
         "Job": {"properties": {"id": {}, "name": {}, "state": {"description": "Ignored in requests."},
             "steps": {"items": {"$ref": "#/components/schemas/Step"}}}},
         "Step": {"oneOf": [{"properties": {"send": {}, "wait": {}}}]},
-        "Kind": {"enum": ["http", "tcp"]}}}}"##;
+        "Kind": {"enum": ["http", "tcp"]}}"##;
 
     fn messages(schema: &str, page: &str) -> Vec<String> {
-        let tree = Tree::of(&[(DOCUMENT, SCHEMAS), ("a.md", page)]);
-        check_pages(&tree, &[(schema, &["a.md"])]).into_iter().map(|it| it.message).collect()
+        let schemas = serde_json::from_str(SCHEMAS).unwrap();
+        let found = check_pages(&Tree::of(&[("a.md", page)]), &schemas, &[(schema, &["a.md"])]);
+        found.into_iter().map(|it| it.message).collect()
     }
 
     #[test]
