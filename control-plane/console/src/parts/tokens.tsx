@@ -71,7 +71,7 @@ function NewToken({ me, reload }: { me: Me | undefined; reload: () => void }): J
             {LIVES.map(([count, words]) => <option key={count} value={count}>{words}</option>)}
           </select>
         </Field>
-        <Action class="button main" act={make} disabled={name === ""}>Make it</Action>
+        <Action class="button main" act={make} disabled={name === ""}>Create token</Action>
       </div>
       <Rest problems={problems} shown={["name", "role", "expires_at"]} />
       {made && <div role="status"><p>The token, which is shown only now:</p><pre class="commands">{made.token}</pre></div>}
