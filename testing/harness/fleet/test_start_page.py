@@ -5,6 +5,7 @@ import time
 
 from harness.addresses import free_address
 from harness.clock import wait_for
+from harness.installation import SHORT_WAITS
 
 from .browser import Browser
 from .case import DEADLINE, FleetCase
@@ -27,7 +28,7 @@ class StartPage(FleetCase):
 
     def test_four_situations_and_sorting(self):
         self.slow = None
-        self.open()
+        self.open(SHORT_WAITS)
         self.site.connect_agents(REGIONS)
         browser = Browser(self, "start-page.mjs")
         browser.wait_until_ready()

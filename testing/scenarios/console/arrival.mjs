@@ -18,7 +18,7 @@ async function register(page) {
 
 /** Without a host's own agent, and without packages to serve. */
 async function startShowsCommands(page) {
-  await page.getByPlaceholder("eu-west").fill("office");
+  await page.locator("input[list=regions]").fill("office");
   await press(page, "Show the commands");
   await page.getByText("Waiting for an agent in office").waitFor();
   await page.getByText("hyperverge-agent enroll").waitFor();

@@ -126,7 +126,7 @@ async function changeRoute(page) {
 
 async function addAndRetireRegion(page) {
   await page.goto(`${BASE}/ui/regions?view=agents`);
-  await page.getByPlaceholder("eu-west").pressSequentially("office");
+  await page.locator("input[list=regions]").pressSequentially("office");
   await press(page, "Only add the region");
   await page.getByText("Change office").click();
   await press(page, "Show the commands");

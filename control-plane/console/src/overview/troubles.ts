@@ -40,7 +40,7 @@ function ofIncident(incident: Incident): Trouble {
   const failing = incident.regions.filter(({ state }) => state === "down" || state === "degraded").map(({ region }) => region);
   return {
     ...common,
-    what: summary.replace(/^the /, "The "),
+    what: subject.kind === "monitor" ? summary : summary.replace(/^(the|region|agent) /, (word) => word.charAt(0).toUpperCase() + word.slice(1)),
     notes: [...(failing.length > 1 && failing.length <= NAMED ? [`In ${failing.join(", ")}`] : []), attention(incident)],
   };
 }

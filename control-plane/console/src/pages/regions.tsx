@@ -22,8 +22,8 @@ export function Regions(): JSX.Element {
   const hasComparison = !isEmpty.value && live.value?.regions.length !== 0;
   const view = VIEWS.find(([word]) => word === query.value.get("view"))?.[0] ?? (hasComparison ? "compare" : "agents");
   return (
-    <Page title="Regions" badge={<Tabs label="View" value={view} options={VIEWS} choose={(chosen) => narrow({ view: chosen })} />}
-      actions={view === "compare" && may("admin") && <a class="button main" href={href("/regions?view=agents")}>Add a region</a>}>
+    <Page title="Regions" actions={view === "compare" && may("admin") && <a class="button main" href={href("/regions?view=agents")}>Add a region</a>}>
+      <div class="filter"><Tabs label="View" value={view} options={VIEWS} choose={(chosen) => narrow({ view: chosen })} /></div>
       <div class="glance"><RegionTiles regions={regions} /></div>
       {view === "compare" ? <><Differences loaded={differences} /><RegionGrid /></> : <Fleet />}
     </Page>

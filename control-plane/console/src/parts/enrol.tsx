@@ -35,13 +35,13 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
     <>
       <div class="inline">
         <Field label="Region" name="region" problems={problems}>
-          <input list="regions" placeholder="eu-west" value={region} onInput={(event) => setRegion(event.currentTarget.value)} />
+          <input list="regions" value={region} onInput={(event) => setRegion(event.currentTarget.value)} />
           <datalist id="regions">{regions.map((name) => <option key={name} value={name} />)}</datalist>
         </Field>
         <Action class="button main" act={make} disabled={region === ""}>Show the commands</Action>
         {region !== "" && !regions.includes(region) && <Action act={add}>Only add the region</Action>}
       </div>
-      <p class="hint">A new name makes a new region.</p>
+      <p class="hint">A new name, such as eu-west, makes a new region.</p>
       <div class="columns">
         <label class="check-field"><input type="checkbox" checked={isPrivate} onChange={() => setPrivate(!isPrivate)} /> Private: it checks only monitors that choose it</label>
         <label class="check-field"><input type="checkbox" checked={terms.ephemeral} onChange={() => setTerms(terms.ephemeral ? ONE_AGENT : AUTOSCALING)} /> Autoscaling: one token for many agents, which leave without an alert</label>
