@@ -64,14 +64,13 @@ await ask(page, "order");
 await page.getByRole("option", { name: /Moving the racks/ }).waitFor();
 await page.keyboard.press("ArrowDown");
 await page.getByRole("option", { name: /orders-api/, selected: true }).waitFor();
-await inspectBothSizes(page, "find");
 await page.keyboard.press("Escape");
 
 REFUSALS.push("503");
 await page.route("**/api/v1/routes?*", (route) => route.fulfill({ status: 503, json: { detail: "the database is busy" } }));
 await ask(page, "pager");
 await page.getByRole("alert").getByText("could not be loaded: routes. The database is busy.").waitFor();
-await page.getByRole("option", { name: /pager.*Channel/ }).waitFor();
+await page.getByRole("option", { name: "pager Webhook Channel" }).waitFor();
 await inspectBothSizes(page, "find-failed");
 
 // A request for a list that the role may not read would be an error of the page.

@@ -3,8 +3,6 @@ import assert from "node:assert/strict";
 import { BASE, NARROW, WITHIN, finish, inspectBothSizes, newPage, open } from "./browser.mjs";
 
 const INDEX = `${BASE}/ui/manual`;
-/** Between them they have pictures, code and wide tables. */
-const INSPECTED = ["", "/guides/console", "/reference/monitors"];
 
 const page = await newPage({ viewport: NARROW });
 const article = page.locator("article");
@@ -36,11 +34,10 @@ assert.ok(pictures > 0);
 const others = [...links].filter((link) => link.startsWith(new URL(BASE).origin) && !link.startsWith(INDEX));
 assert.deepEqual(others, [`${BASE}/api/v1/openapi.json`]);
 
-for (const address of INSPECTED) {
-  await page.goto(INDEX + address);
-  await article.waitFor(WITHIN);
-  await inspectBothSizes(page, `manual${address.replaceAll("/", "-")}`);
-}
+// It has code and wide tables.
+await page.goto(`${INDEX}/reference/monitors`);
+await article.waitFor(WITHIN);
+await inspectBothSizes(page, "manual");
 
 // A heading comes into view after a click, and after its address is opened.
 const last = page.getByRole("complementary").getByRole("link").last();

@@ -1,7 +1,7 @@
 // What Find lists for a text. Without one: the main pages, and the monitors that are not well.
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { live } from "../api/board";
+import { live, silentSince } from "../api/board";
 import { may } from "../api/me";
 import { sentence } from "../errors";
 import { Glyph } from "../parts/glyph";
@@ -32,8 +32,9 @@ function useMatches(text: string): Matches & { lists: List[] } {
   const board = live.value;
   const monitors = useMemo(() => [...(board?.items.values() ?? [])].map(monitorEntry).map(index), [board]);
   const best = useMemo(() => rank(monitors, text), [monitors, text]);
+  const isMissing = !board && silentSince.value !== null;
   const lists = [
-    { name: "monitors", entries: monitors, isLoading: !board, error: "" },
+    { name: "monitors", entries: monitors, isLoading: !board && !isMissing, error: isMissing ? "the control plane does not answer" : "" },
     ...useLists(text !== ""),
     useIncidentsOf(best.isExact ? best.shown[0]?.aliases?.[0] : undefined),
   ];
