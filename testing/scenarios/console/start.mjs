@@ -139,6 +139,7 @@ async function newMonitorIsNeverUpWithoutChecks(page) {
 
 async function lineAddsRegion(page) {
   await page.getByRole("link", { name: "Regions", exact: true }).click();
+  await press(page, "Agents");
   await page.locator("input[list=regions]").fill("eu-west");
   const [answer] = await Promise.all([page.waitForResponse((response) => response.request().method() === "POST"), press(page, "Show the commands")]);
   const { install_line, install_note } = await answer.json();
