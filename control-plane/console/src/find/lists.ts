@@ -12,8 +12,17 @@ import { type Entry, type Indexed, type Kind, index } from "./rank";
 /** Of the open incidents, and of the newest ones. Older ones are found through their monitor. */
 const MAX_INCIDENTS = 200;
 
-export const monitorEntry = ({ id, name, title, target, verdict, enabled }: BoardItem): Entry =>
+const monitorEntry = ({ id, name, title, target, verdict, enabled }: BoardItem): Entry =>
   ({ kind: "Monitor", name: title ?? name, aliases: [name], note: title ? name : target, to: `/monitors/${id}`, state: toState(verdict, enabled) });
+
+/** The board changes every few seconds, and most of its items stay. */
+const indexed = new WeakMap<BoardItem, Indexed>();
+
+export function indexMonitor(item: BoardItem): Indexed {
+  const known = indexed.get(item) ?? index(monitorEntry(item));
+  indexed.set(item, known);
+  return known;
+}
 
 const incidentEntry = (one: Incident): Entry => ({
   kind: "Incident", name: one.subject.name, note: `${incidentBadge(one)}, began ${full(one.started_at)}`, to: `/incidents/${one.id}`, state: incidentState(one),

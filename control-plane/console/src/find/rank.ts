@@ -53,6 +53,12 @@ export function index(entry: Entry): Indexed {
   return { entry, names, keywords, all: ` ${[...names, ...keywords, plain(entry.note ?? entry.topics ?? "")].join(" ")}` };
 }
 
+/** The entry that has exactly this name. */
+export function named(entries: readonly Indexed[], typed: string): Entry | undefined {
+  const text = plain(typed);
+  return entries.find(({ names }) => names.includes(text))?.entry;
+}
+
 const EXACT = 0;
 /** Up to here, the name or a keyword matches. */
 const BY_NAME = 3;
@@ -74,11 +80,11 @@ function distance({ entry, names, keywords, all }: Indexed, text: string, words:
     true,
   ].indexOf(true);
   if (entry.kind !== "Manual") return far;
-  const named = words.filter((word) => names.some((name) => name.includes(word)));
-  if (entry.isSection) return named.length > 0 ? MANUAL.heading + far : undefined;
+  const inName = words.filter((word) => names.some((name) => name.includes(word)));
+  if (entry.isSection) return inName.length > 0 ? MANUAL.heading + far : undefined;
   if (far <= BY_NAME) return MANUAL.title + far;
   const places = words.map((word) => all.indexOf(` ${word}`));
-  return places.includes(-1) && named.length === 0 ? undefined : MANUAL.text + Math.max(...places);
+  return places.includes(-1) && inName.length === 0 ? undefined : MANUAL.text + Math.max(...places);
 }
 
 const urgency = ({ state }: Entry): number => ORDER.indexOf(state ?? "up");

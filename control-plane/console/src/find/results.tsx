@@ -7,10 +7,10 @@ import { sentence } from "../errors";
 import { Glyph } from "../parts/glyph";
 import { href } from "../routes";
 import { ORDER } from "../words";
-import { type List, monitorEntry, useIncidentsOf, useLists } from "./lists";
+import { type List, indexMonitor, useIncidentsOf, useLists } from "./lists";
 import { MANUAL_ENTRIES } from "./manual";
 import { MAIN_PAGES, pageEntries } from "./pages";
-import { type Entry, type Indexed, type Matches, index, rank } from "./rank";
+import { type Entry, type Indexed, type Matches, index, named, rank } from "./rank";
 
 export interface ResultsProps {
   input: HTMLInputElement;
@@ -30,13 +30,12 @@ function overview(monitors: Indexed[]): Matches {
 
 function useMatches(text: string): Matches & { lists: List[] } {
   const board = live.value;
-  const monitors = useMemo(() => [...(board?.items.values() ?? [])].map(monitorEntry).map(index), [board]);
-  const best = useMemo(() => rank(monitors, text), [monitors, text]);
+  const monitors = useMemo(() => [...(board?.items.values() ?? [])].map(indexMonitor), [board]);
   const isMissing = !board && silentSince.value !== null;
   const lists = [
     { name: "monitors", entries: monitors, isLoading: !board && !isMissing, error: isMissing ? "the control plane does not answer" : "" },
     ...useLists(text !== ""),
-    useIncidentsOf(best.isExact ? best.shown[0]?.aliases?.[0] : undefined),
+    useIncidentsOf(named(monitors, text)?.aliases?.[0]),
   ];
   if (text === "") return { ...overview(monitors), lists: [] };
   return { ...rank([...lists.flatMap(({ entries }) => entries), ...pageEntries(may).map(index), ...MANUAL_ENTRIES], text), lists };
