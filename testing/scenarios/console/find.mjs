@@ -21,13 +21,9 @@ for (const [path, body] of Object.entries({
   "status-pages": { name: "storefront", title: "Our store" },
   objectives: { name: "three-nines", target: 99.9, ...matchers },
   "report-schedules": { name: "for-the-board", to: ["board@example.com"] },
+  secrets: { name: "SHOP_KEY", hosts: ["example.com"], value: "a value of many letters" },
   "api-tokens": { name: "deploy-robot", role: "viewer" },
 })) rows.set(body.name ?? body.comment, (await call("POST", `/${path}`, body)).id);
-// In either order of the list, one of these two is on its second page.
-for (let number = 0; number <= PAGE_SIZE; number += 1) {
-  const { name, id } = await call("POST", "/secrets", { name: `KEY_${String(number).padStart(3, "0")}`, hosts: ["example.com"], value: "a value of many letters" });
-  if (number % PAGE_SIZE === 0) rows.set(name, id);
-}
 const [agent] = (await call("GET", "/agents")).items;
 const me = await call("GET", "/me");
 rows.set(`agent ${agent.host_name}`, agent.id).set(me.email, me.id);
@@ -82,4 +78,12 @@ await viewer.keyboard.press("Escape");
 await viewer.keyboard.press("?");
 await viewer.getByText("Go to Incidents").waitFor();
 await inspectBothSizes(viewer, "shortcuts");
+await viewer.keyboard.press("Escape");
+
+// In either order of the list, the first or the last of these is on its second page.
+for (let number = 0; number <= PAGE_SIZE; number += 1) await call("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
+await ask(viewer, "rack 0 moves");
+await viewer.getByRole("option", { name: "rack 0 moves", selected: true }).waitFor(WITHIN);
+await viewer.getByRole("combobox", { name: "Find" }).fill(`rack ${PAGE_SIZE} moves`);
+await viewer.getByRole("option", { name: `rack ${PAGE_SIZE} moves`, selected: true }).waitFor(WITHIN);
 await finish();

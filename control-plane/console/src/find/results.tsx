@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { live, silentSince } from "../api/board";
-import { may } from "../api/me";
+import { may, me } from "../api/me";
 import { sentence } from "../errors";
 import { Glyph } from "../parts/glyph";
 import { href } from "../routes";
@@ -48,7 +48,8 @@ export function Results({ input, text, isEntered, open }: ResultsProps): JSX.Ele
   const movedTo = moved.text === text ? shown.findIndex(({ to }) => to === moved.to) : -1;
   const at = Math.max(0, movedTo);
   const chosen = shown[at]?.to;
-  const isLoading = lists.some((list) => list.isLoading);
+  // The role decides which lists load.
+  const isLoading = !me.value || lists.some((list) => list.isLoading);
   useLayoutEffect(() => {
     if (isEntered && chosen && (isExact || movedTo >= 0 || !isLoading)) open(chosen);
     const move = (event: KeyboardEvent): void => {
