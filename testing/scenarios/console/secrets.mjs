@@ -84,7 +84,7 @@ async function useInChannel(page) {
   await page.locator("li.channel").getByText("{{secret.HOOK}}").waitFor(WITHIN);
   await list(page);
   await line(page, "HOOK").getByRole("link", { name: "on-call" }).click();
-  await press(page.locator("li[aria-current]"), "Send a test");
+  await press(page.locator("li[data-target]"), "Send a test");
   await page.getByText("on-call: received").waitFor(WITHIN);
 }
 

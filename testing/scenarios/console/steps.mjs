@@ -32,13 +32,12 @@ export async function type(within, label, text) {
   await within.getByLabel(label).pressSequentially(text);
 }
 
-/** Types the example that each field shows. */
+/** Enters the example that each field shows. */
 export async function typeExamples(within) {
   // A field may lose its example once it has a value.
   for (const field of await within.locator(".field[data-example]").elementHandles()) {
     const [control, example] = [await field.$("input, textarea"), await field.getAttribute("data-example")];
-    await control.fill("");
-    await control.type(example);
+    await control.fill(example);
   }
 }
 

@@ -109,7 +109,7 @@ async function publish(page) {
   await page.getByRole("textbox", { name: /^Title/ }).fill("Acme");
   await page.getByLabel("Address").fill("acme");
   await page.getByRole("textbox", { name: /^Component/ }).fill("Checkout");
-  await page.getByRole("combobox", { name: "Monitors" }).fill("shop,");
+  await page.getByRole("combobox", { name: "Monitors", exact: true }).fill("shop,");
   await page.frameLocator("iframe").getByText("Checkout").first().waitFor(WITHIN);
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Write a post").click();

@@ -37,11 +37,11 @@ export function ChannelIcon({ kind }: { kind: string }): JSX.Element {
 
 export const KindChoice = ({ value, choose }: { value: ChannelKind; choose: (kind: ChannelKind) => void }): JSX.Element => (
   <div>
-    <div class="channel-kinds" role="group" aria-label="Kind">
+    <fieldset class="channel-kinds" aria-label="Kind">
       {KINDS.map(([kind, name]) => (
         <button key={kind} type="button" aria-pressed={kind === value} onClick={() => choose(kind)}><ChannelIcon kind={kind} />{name}</button>
       ))}
-    </div>
+    </fieldset>
     <p class="hint icon-credit">
       Brand icons: <a href="https://fontawesome.com/license/free" target="_blank" rel="noopener">Font Awesome Free</a>, CC BY 4.0. They are trademarks of their owners.
     </p>
