@@ -67,6 +67,7 @@ async function createWindow(page) {
     await page.keyboard.press("ArrowRight");
     await page.keyboard.type(`${hour}00A`);
   }
+  await type(page, "Time zone", "Europe/Berlin");
   await control(page, "Repeats").selectOption("every month");
   await click(page, "Create");
   await page.getByText("Choose the days on which it repeats").waitFor(WITHIN);
