@@ -54,6 +54,7 @@ const channel = ({ place, began }) => read(".banner.degraded", `Notifications to
 async function offline({ place, began }) {
   await read(".banner.degraded", new RegExp(`${place}.* offline|offline.* ${place}`), began);
   await tile(place, "degraded", "Offline");
+  await page.locator(".matrix .row", { hasText: "cart" }).getByText("no agent online").waitFor(PATIENT);
   await inspectBothSizes(page, "start-page");
 }
 

@@ -11,6 +11,10 @@ export interface RegionSummary {
   headline: string;
   detail: string;
   since?: string | null;
+  /** All its agents are offline. */
+  isOffline?: boolean;
+  /** It checks no monitor. */
+  isIdle?: boolean;
 }
 
 export interface RegionFacts {
@@ -42,14 +46,14 @@ export function summarise({ regions, items, agents, differences, isComplete }: R
     const difference = (kind: string): RegionDifference | undefined => differences.find((one) => one.kind === kind && (one.region ?? name) === name);
     const slow = difference("slow");
     const others = isComplete ? `${up.toLocaleString()} up` : "";
+    if (offline.length > 0 && offline.length === own.length) return { name, state: down > 0 ? "down" : "degraded", headline: "Offline", detail: "", since: lastSeen, isOffline: true };
     if (down > 0) return { name, state: "down", headline: `${down.toLocaleString()} down`, detail: others, since: difference("failing")?.since };
-    if (offline.length > 0 && offline.length === own.length) return { name, state: "degraded", headline: "Offline", detail: "", since: lastSeen };
     if (slow) return { name, state: "degraded", headline: "Slow", detail: "", since: slow.since };
     if (degraded > 0) return { name, state: "degraded", headline: `${degraded.toLocaleString()} degraded`, detail: others };
     if (offline.length > 0) return { name, state: "degraded", headline: `${plural(offline.length, "agent")} offline`, detail: "", since: lastSeen };
     if (unknown > 0) return { name, state: "unknown", headline: "No data", detail: `for ${plural(unknown, "monitor")}` };
     if (!isComplete) return { name, state: "unknown", headline: "Not known", detail: "" };
-    if (up === 0) return { name, state: "unknown", headline: "No checks", detail: own.length === 0 ? "no agent" : "no monitor" };
+    if (up === 0) return { name, state: "unknown", headline: "No checks", detail: own.length === 0 ? "no agent" : "no monitor", isIdle: true };
     return { name, state: "up", headline: others, detail: durations.length > 0 ? `median ${millis(median(durations))}` : "" };
   });
 }

@@ -6,7 +6,7 @@ import { live } from "../api/board";
 import { now } from "../api/client";
 import { OpenIncidents } from "../api/incidents";
 import { useLoad } from "../api/load";
-import type { BoardCounts } from "../api/types";
+import type { BoardCounts, RegionDifference } from "../api/types";
 import { sentence } from "../errors";
 import { Differences, Since } from "../parts/differences";
 import { href } from "../routes";
@@ -27,6 +27,10 @@ export function Situation({ counts, present }: { counts: BoardCounts | undefined
   const all = counts ? troubles({ counts, incidents: incidents.data?.items ?? [], agents: agents.data?.items ?? [], channels: channels.data?.items ?? [] }) : [];
   const error = [incidents, channels, agents].find((load) => load.error)?.error;
   const isWaiting = !live.value || loads.some((load) => !load.data && !load.error);
+  // A banner already names the failing regions of its monitor.
+  const isRepeated = ({ kind, monitors }: RegionDifference): boolean =>
+    kind === "failing" && monitors.length === 1 && all.slice(0, SHOWN).some(({ subject }) => subject === monitors[0]?.id);
+  const further = differences.data && { ...differences.data, items: differences.data.items.filter((one) => !isRepeated(one)) };
   const isCalm = all.length === 0 && !differences.data?.items.length;
   return (
     <section class="situation" aria-label="Present state">
@@ -36,7 +40,7 @@ export function Situation({ counts, present }: { counts: BoardCounts | undefined
           {(all.length > SHOWN || incidents.data?.next_cursor) && <li class="further"><a href={href("/incidents")}>More is wrong. Show all incidents</a></li>}
         </ul>
       )}
-      <Differences loaded={differences} most={SHOWN} />
+      <Differences loaded={{ ...differences, data: further }} most={SHOWN} />
       {isCalm && (counts && !isWaiting ? <Calm {...calm(counts, regions, present.isComplete && loads.every(hasLoaded))} /> : <p class="banner waits" />)}
       {error && <p class="nothing refused" role="alert">More may be wrong, because a part of this page could not be loaded. {sentence(error)}</p>}
     </section>

@@ -14,6 +14,8 @@ export interface Trouble {
   /** Where it is, and who knows of it. */
   notes: string[];
   since?: string | null;
+  /** The id of its incident's subject. */
+  subject?: string;
   /** The page that says more. */
   to: string;
 }
@@ -30,13 +32,14 @@ function attention(incident: Incident): string {
   return incident.notified ? "Not acknowledged" : "Nobody was notified";
 }
 
+const UNDELIVERED = "None is lost: each is retried, or kept as a dead letter";
 const channelFails = (name: string): string => `Notifications to the channel ${name} fail`;
 
 function ofIncident(incident: Incident): Trouble {
   const { subject, summary } = incident;
-  const common = { isOutage: incidentState(incident) === "down", since: incident.started_at, to: `/incidents/${incident.id}` };
+  const common = { isOutage: incidentState(incident) === "down", subject: subject.id, since: incident.started_at, to: `/incidents/${incident.id}` };
   // A channel's summary has a duration that goes stale, and then the receiver's error.
-  if (subject.kind === "channel") return { ...common, what: channelFails(subject.name), notes: [`Last error: ${summary.replace(/^.*?: /, "")}`, attention(incident)] };
+  if (subject.kind === "channel") return { ...common, what: channelFails(subject.name), notes: [`Last error: ${summary.replace(/^.*?: /, "")}`, UNDELIVERED, attention(incident)] };
   const failing = incident.regions.filter(({ state }) => state === "down" || state === "degraded").map(({ region }) => region);
   return {
     ...common,
@@ -58,7 +61,7 @@ export function troubles({ counts, incidents, agents, channels }: TroubleFacts):
   const all: Trouble[] = [
     ...unlisted("down"),
     ...failing.map(({ id, name, failing_since }) => (
-      { isOutage: false, what: channelFails(name), notes: ["Its receiver accepts none"], since: failing_since, to: `/notifications#${id}` }
+      { isOutage: false, what: channelFails(name), notes: [UNDELIVERED], since: failing_since, to: `/notifications#${id}` }
     )),
     ...offline.map(({ id, region, host_name, last_heartbeat_at }) => (
       { isOutage: false, what: `An agent in ${region} is offline`, notes: [`Host ${host_name}`], since: last_heartbeat_at, to: `/regions?view=agents#${id}` }
@@ -72,7 +75,7 @@ export function troubles({ counts, incidents, agents, channels }: TroubleFacts):
 
 /** What to say if nothing is known to be wrong. Only evidence of every monitor and region is green. */
 export function calm(counts: BoardCounts, regions: RegionSummary[], isComplete: boolean): { state: "up" | "unknown" | "degraded"; text: string } {
-  const named = (...states: string[]): string => regions.filter(({ state, headline }) => states.includes(state) && headline !== "No checks").map(({ name }) => name).join(", ");
+  const named = (...states: string[]): string => regions.filter(({ state, isIdle }) => states.includes(state) && !isIdle).map(({ name }) => name).join(", ");
   if (counts.unknown > 0) return { state: "unknown", text: `No data for ${plural(counts.unknown, "monitor")}` };
   if (named("down", "degraded")) return { state: "degraded", text: `Some checks are not well in ${named("down", "degraded")}` };
   if (!isComplete) return { state: "unknown", text: "The present state is not fully known" };

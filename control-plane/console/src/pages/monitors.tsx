@@ -44,6 +44,7 @@ export function Monitors(): JSX.Element {
   const lines = useMemo(() => (group ? grouped(items, group, folded) : items), [items, group, folded]);
   const labels = useMemo(() => [...new Set([...(board?.items.values() ?? [])].flatMap((item) => Object.keys(item.labels)))].sort().slice(0, LABELS), [board]);
   const fold = (value: string): void => setFolded(new Set(folded.has(value) ? [...folded].filter((one) => one !== value) : [...folded, value]));
+  const offline = present.regions.filter(({ isOffline }) => isOffline).map(({ name }) => name).join();
   const total = Object.values(board?.counts ?? {}).reduce((sum, count) => sum + count, 0);
   const isPartial = board !== null && board.items.size < total;
   return (
@@ -69,7 +70,7 @@ export function Monitors(): JSX.Element {
       {uptimes.error && <p class="nothing refused" role="alert">The list may not be in the order of uptime. {sentence(uptimes.error)}</p>}
       {items.length > 0 && board ? (
         <div onPointerMove={touch} onFocusIn={touch}>
-          <Matrix lines={lines} regions={board.regions} slow={slow} fold={fold} sorting={sorting} sortsByUptime={sortsByUptime} />
+          <Matrix lines={lines} regions={board.regions} slow={slow} offline={offline} fold={fold} sorting={sorting} sortsByUptime={sortsByUptime} />
         </div>
       ) : (
         <Nothing loaded={board !== null && !isPartial}>

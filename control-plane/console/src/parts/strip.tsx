@@ -107,7 +107,7 @@ export function Spark({ changes }: { changes: (number | null)[] }): JSX.Element 
         <path class="area" d={area} />
         <path class="edge" d={line} />
       </svg>
-      {peak >= NOTABLE_CHANGE && <small title="The greatest slowdown of a region in 24 hours">{peak.toFixed(0)}×</small>}
+      {peak >= NOTABLE_CHANGE && <small title="The greatest slowdown of a region in 24 hours">{peak.toFixed(0)}× peak</small>}
     </span>
   );
 }
