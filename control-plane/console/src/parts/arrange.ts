@@ -9,6 +9,7 @@ export const stateOf = (item: BoardItem): State => toState(item.verdict, item.en
 
 /** Every word must be found in the name, the title, the target, the kind or a label. */
 export function matches(item: BoardItem, words: string[]): boolean {
+  if (words.length === 0) return true;
   const labels = Object.entries(item.labels).map(([name, value]) => `${name}:${value}`);
   const text = [item.name, item.title, item.target, item.kind, ...labels].join(" ").toLowerCase();
   return words.every((word) => text.includes(word));

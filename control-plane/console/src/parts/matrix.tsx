@@ -1,6 +1,6 @@
 // Monitors by regions. Only the rows in sight are in the document.
 import type { ComponentChildren, JSX, RefObject } from "preact";
-import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { newestChecks, statesOf, wantChecks } from "../api/checks";
 import { histories, wantHistory } from "../api/history";
 import { may } from "../api/me";
@@ -118,7 +118,7 @@ const Column = ({ class: look, column, label, sorting, children }: ColumnProps):
 
 /** Chooses all that the filter shows, also the rows out of sight. */
 function ChooseAll({ lines }: { lines: Line[] }): JSX.Element {
-  const ids = lines.flatMap((line) => ("id" in line ? line.id : []));
+  const ids = useMemo(() => lines.filter((line) => "id" in line).map(({ id }) => id), [lines]);
   const isAll = ids.length > 0 && ids.every((id) => chosen.value.has(id));
   return <input type="checkbox" aria-label="Choose all" checked={isAll} indeterminate={!isAll && chosen.value.size > 0} onChange={() => { chosen.value = new Set(isAll ? [] : ids); }} />;
 }
