@@ -3,7 +3,7 @@
 //
 // Fails if a page logs an error, scrolls sideways or breaks a rule of accessibility.
 import { writeFileSync } from "node:fs";
-import { BASE, WITHIN, browser, finish, inspect, open } from "./browser.mjs";
+import { BASE, REFUSALS, WITHIN, browser, finish, inspect, open } from "./browser.mjs";
 import { pressAndAgree } from "./steps.mjs";
 
 const { EMAIL, PASSWORD, TARGET, WEBHOOK, SECRET_FILE } = process.env;
@@ -156,6 +156,8 @@ const pages = {
   secrets: "/ui/secrets", people: "/ui/settings?part=people", tokens: "/ui/settings?part=tokens", audit: "/ui/settings?part=audit", join: "/ui/join#x",
   start: "/ui/start", import: "/ui/import", organisation: "/ui/settings?part=organisation",
 };
+// The invitation above does not exist.
+REFUSALS.push("410");
 for (const [size, width, height] of [["wide", 1440, 900], ["narrow", 390, 844]]) {
   for (const colorScheme of ["light", "dark"]) {
     const page = await open({ viewport: { width, height }, colorScheme });
