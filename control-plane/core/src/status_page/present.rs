@@ -66,12 +66,15 @@ impl MonitorFacts {
         }
     }
 
-    /// A young outage keeps the state from before its incident.
+    /// A young outage keeps the state from before its incident, unless it outlasts maintenance.
     fn outage_state(&self, now: i64) -> State {
         let outages = self.incidents.iter().filter(|it| it.verdict == Verdict::Down);
         let start = outages.map(|it| it.started_at).fold(self.since, i64::min);
         let recorded = self.past.record.outages(start - 1..start).next();
         let start = recorded.map_or(start, |outage| outage.start);
+        if self.past.maintenance.iter().any(|window| (start..=now).contains(&window.end)) {
+            return State::Down;
+        }
         match self.past.record.at(start - 1) {
             before if before < State::Unresolved && now - start < DISRUPTED_MS => before,
             _ => State::Down,

@@ -58,8 +58,6 @@ pub struct Day {
 pub struct PartStanding {
     pub name: String,
     pub state: PartState,
-    /// All its monitors are paused, so the headline does not miss their data.
-    pub is_paused: bool,
     /// The share of the known time in which it was not down.
     pub uptime: Option<f64>,
     /// The same without its corrections.
@@ -145,7 +143,6 @@ pub fn standing(
         PartStanding {
             name: part.name.clone(),
             state,
-            is_paused: !has_lost && !seen.is_empty() && seen.iter().all(|one| one.is_paused),
             uptime: time(first..now).uptime(),
             measured_uptime: measured.spent(first..now).uptime(),
             corrections: corrections(&all, first),
@@ -214,7 +211,7 @@ fn headline(groups: &[(String, Vec<PartStanding>)], under_way: &[Post]) -> (Part
 
 /// The headline if nothing is disrupted and no work is under way.
 fn without_trouble(parts: &[&PartStanding]) -> (PartState, String) {
-    let unknown = parts.iter().filter(|part| part.state == PartState::Unknown && !part.is_paused);
+    let unknown = parts.iter().filter(|part| part.state == PartState::Unknown);
     let names = match unknown.map(|part| part.name.as_str()).collect::<Vec<_>>().as_slice() {
         [] => return (PartState::Up, "Everything is up".to_owned()),
         [one] => (*one).to_owned(),
@@ -312,7 +309,7 @@ mod tests {
             (vec![paused(), unknown()], "There is no data for Shop"),
             (vec![facts(Verdict::Down, NOW - DAY_MS)], "Shop is disrupted"),
             (vec![paused(), up()], "Everything is up"),
-            (vec![paused(), paused()], "Everything is up"),
+            (vec![paused(), paused()], "There is no data for Shop"),
         ] {
             let monitors = ["a", "b"].map(str::to_owned).into_iter().zip(monitors).collect();
             let shown = standing(&page(PartWord::Automatic), &monitors, Vec::new(), NOW);
@@ -346,6 +343,15 @@ mod tests {
         let posts = vec![Post { from_window: true, ..work }];
         let shown = now(&page(PartWord::Automatic), facts(Verdict::Down, NOW - DAY_MS), posts);
         assert_eq!(shown.headline, "Shop is disrupted");
+    }
+
+    #[test]
+    fn young_outage_that_outlasts_maintenance_disrupts_at_once() {
+        for (end, state) in [(NOW - 1, PartState::Disrupted), (NOW - 40_000, PartState::Up)] {
+            let mut down = facts(Verdict::Down, NOW - 35_000);
+            down.past.maintenance.push(NOW - DAY_MS..end);
+            assert_eq!(part_state(&[&down], false, NOW), state);
+        }
     }
 
     #[test]

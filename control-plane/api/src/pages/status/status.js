@@ -4,17 +4,24 @@ const local = () => {
     const at = new Date(time.dateTime);
     const day = { day: "numeric", month: "short" };
     const isDay = !time.textContent.includes(":");
-    time.textContent = at.toLocaleString([], isDay ? day : { ...day, hour: "2-digit", minute: "2-digit" });
+    time.textContent = at.toLocaleString([], isDay ? day : { ...day, hour: "2-digit", minute: "2-digit", timeZoneName: "short" });
     time.title = at.toLocaleString([], { dateStyle: "full", timeStyle: "long" });
   }
 };
 const reveal = (id) => document.getElementById(id)?.closest("details")?.setAttribute("open", "");
+// The next version of the page replaces the warning.
+const warn = () => {
+  if (document.querySelector(".outdated")) return;
+  const warning = Object.assign(document.createElement("p"), { className: "outdated", role: "alert" });
+  warning.textContent = "This page could not be updated, so it may be out of date.";
+  document.querySelector("main").prepend(warning);
+};
 const refresh = async () => {
   if (document.hidden) return;
-  const answer = await fetch(location.href).catch(() => undefined);
+  const answer = await fetch(location.href, { signal: AbortSignal.timeout?.(15_000) }).catch(() => undefined);
   // The password has changed, and the form asks for the new one.
   if (answer?.status === 401) location.reload();
-  if (!answer?.ok) return;
+  if (!answer?.ok) return warn();
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   const main = page.querySelector("main");
   if (!main) return;

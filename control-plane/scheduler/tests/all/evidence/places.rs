@@ -53,7 +53,7 @@ async fn uptime_places(
     let page = checked.app.get("/status/store.json", "").await.expect(200).json();
     let is_up = |part: usize| page["groups"][0]["parts"][part]["state"] == "up";
     if way == Way::Pause {
-        assert_eq!(page["headline"], "Everything is up", "a paused monitor does not count");
+        assert_ne!(page["headline"], "Everything is up", "its own part has no data");
     }
     let has_up_time = |time: &Value| time["up"].as_f64().unwrap() > 0.0;
     let history = checked.get(&format!("history?monitor={monitor}&from={from}")).await;
