@@ -59,6 +59,19 @@ async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> 
             row.revise(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
+        Step::Move(time, one) => {
+            let id = announcements::remove(tx, key, &time).await?;
+            let is_open = |row: &StoredPost| row.post.over_at(now).is_none();
+            // Without an open post, the next round announces the new time as new work.
+            let Some(mut row) = post(tx, key, id).await?.filter(is_open) else { return Ok(()) };
+            announcements::add(tx, key, &one, row.post.id).await?;
+            if let Some(at) = one.reschedule(&mut row.post, now) {
+                let about = (key.page_id, row.post.id);
+                status_subscribers::tell(tx, organisation, about, at, now).await?;
+            }
+            row.revise(now);
+            STATUS_POSTS.update(tx, organisation, &row).await
+        }
         Step::Withdraw(time) => {
             let id = announcements::remove(tx, key, &time).await?;
             let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };

@@ -60,6 +60,29 @@ async fn occurrence_is_announced_once_and_cancelled_with_its_window() {
 }
 
 #[tokio::test]
+async fn longer_or_later_window_changes_its_post_and_cancels_nothing() {
+    on_both(async |store| {
+        let (editor, path, mut window) = with_window(store).await;
+        editor.patch(&path, json!({ "maintenance": "named" })).await;
+        let (first, _) = announced(&editor).await;
+        let now = editor.now().await;
+        for (from, until, updates) in [(2, 4, 2), (6, 7, 3)] {
+            let (from, until) = (time(now + from * HOUR_MS), time(now + until * HOUR_MS));
+            let mut body = editor.get(&window).await;
+            (body["starts_at"], body["ends_at"]) = (json!(from), json!(until));
+            let new =
+                editor.app.post(&format!("{window}/replace"), &editor.token, body).await.json();
+            window = format!("/api/v1/maintenance-windows/{}", new["id"].as_str().unwrap());
+            let (posts, messages) = announced(&editor).await;
+            assert_eq!((posts.len(), messages), (1, updates));
+            assert_eq!((&posts[0]["id"], &posts[0]["ends_at"]), (&first[0]["id"], &json!(until)));
+            assert_eq!(posts[0]["updates"][updates - 1]["state"], "planned");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn next_occurrence_replaces_a_past_one_and_a_deleted_post_stays_away() {
     on_both(async |store| {
         let (editor, path, _) = with_window(store.clone()).await;

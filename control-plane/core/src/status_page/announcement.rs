@@ -3,7 +3,7 @@
 //! Its times identify an occurrence. So a replaced window is not announced again, and windows with
 //! the same times share a post.
 
-use super::{Post, PostKind, PostState, StatusPage, TITLE_CHARS, Update};
+use super::{Post, PostKind, PostState, StatusPage, TITLE_CHARS, UPDATES, Update};
 use crate::notification::Labels;
 use crate::notification::suppression::Suppression;
 use crate::words::words;
@@ -55,6 +55,8 @@ pub enum Step {
     Announce(Occurrence),
     /// Its title or its parts have changed. Subscribers are not notified.
     Revise(Occurrence),
+    /// The work that was announced for these times has other times. It keeps its post.
+    Move(Range<i64>, Occurrence),
     /// No window has it any more.
     Withdraw(Range<i64>),
     /// Its time has passed.
@@ -70,19 +72,28 @@ pub fn steps(
     now: i64,
 ) -> Vec<Step> {
     let mut coming = occurrences(page, monitors, windows);
-    let mut steps = Vec::new();
+    let (mut steps, mut gone) = (Vec::new(), Vec::new());
     for one in announced {
         match coming.remove(&(one.time.start, one.time.end)) {
             _ if one.time.end <= now => steps.push(Step::Forget(one.time.clone())),
-            None => steps.push(Step::Withdraw(one.time.clone())),
+            None => gone.push(one),
             Some((wanted, _)) if wanted != *one => steps.push(Step::Revise(wanted)),
             Some(_) => {}
         }
     }
+    let mut next: Vec<Occurrence> =
+        coming.into_values().filter_map(|(one, is_next)| is_next.then_some(one)).collect();
+    for old in gone {
+        let successors = next.iter().enumerate().filter(|(_, new)| new.can_replace(old, now));
+        let nearest = successors.min_by_key(|(_, new)| new.time.start.abs_diff(old.time.start));
+        steps.push(match nearest.map(|(place, _)| place) {
+            Some(place) => Step::Move(old.time.clone(), next.remove(place)),
+            None => Step::Withdraw(old.time.clone()),
+        });
+    }
     if page.published && page.maintenance != MaintenanceNotice::Hidden {
-        let next = coming.into_values().filter(|(_, is_next)| *is_next);
         let room = ANNOUNCED.saturating_sub(announced.len());
-        steps.extend(next.take(room).map(|(one, _)| Step::Announce(one)));
+        steps.extend(next.into_iter().take(room).map(Step::Announce));
     }
     steps
 }
@@ -116,6 +127,33 @@ fn occurrences(
 }
 
 impl Occurrence {
+    /// Whether visitors see it as the same work. Work that has begun cannot move to the future.
+    fn can_replace(&self, old: &Self, now: i64) -> bool {
+        let is_related = self.title == old.title
+            || (self.time.start < old.time.end && old.time.start < self.time.end);
+        is_related
+            && self.parts.iter().any(|part| old.parts.contains(part))
+            && (old.time.start > now || self.time.start <= now)
+    }
+
+    /// Gives the post these times. Returns the time of the update that says so, if they differ.
+    pub fn reschedule(&self, post: &mut Post, now: i64) -> Option<i64> {
+        (post.title, post.parts) = (self.title.clone(), self.parts.clone());
+        let has_begun = post.starts_at <= now && self.time.start <= now;
+        let times = (if has_begun { post.starts_at } else { self.time.start }, Some(self.time.end));
+        if times == (post.starts_at, post.ends_at) {
+            return None;
+        }
+        (post.starts_at, post.ends_at) = times;
+        let state = if post.is_under_way(now) { PostState::UnderWay } else { PostState::Planned };
+        let (at, text) =
+            (next_update_at(post, now), "The time of this work has changed.".to_owned());
+        // Leaves room for this update and for a withdrawal.
+        post.updates.truncate(UPDATES - 2);
+        post.updates.push(Update { at, state, text, cancelled: false });
+        Some(at)
+    }
+
     pub fn post(&self, id: Uuid, now: i64) -> Post {
         let text = "This is regular maintenance. Expect interruptions while it lasts.".to_owned();
         Post {
@@ -135,8 +173,12 @@ impl Occurrence {
 pub fn withdrawal(post: &Post, now: i64) -> Option<Update> {
     let cancelled = !post.is_under_way(now);
     let text = if cancelled { "This work will not take place." } else { "This work has ended." };
-    // Its time identifies an update in the queue of subscribers.
-    let at = now.max(post.updates.last().map_or(now, |last| last.at + 1));
+    let at = next_update_at(post, now);
     let update = Update { at, state: PostState::Over, text: text.to_owned(), cancelled };
     post.over_at(now).is_none().then_some(update)
+}
+
+/// Its time identifies an update in the queue of subscribers.
+fn next_update_at(post: &Post, now: i64) -> i64 {
+    now.max(post.updates.last().map_or(now, |last| last.at + 1))
 }
