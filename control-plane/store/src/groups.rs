@@ -153,6 +153,29 @@ pub async fn sizes(
         .collect()
 }
 
+/// The monitors that fail in a group whose lead is silenced at `now`, each with the end of that.
+pub async fn silenced_members(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    const SQL: &str = "SELECT i.subject_id, MAX(s.ends_at) AS ends_at FROM suppressions s
+        JOIN incident_groups g
+            ON g.organisation_id = s.organisation_id AND g.lead_incident_id = s.incident_id
+        JOIN incidents i ON i.organisation_id = g.organisation_id AND i.group_id = g.id
+        WHERE s.organisation_id = $1 AND s.starts_at <= $2 AND s.ends_at > $2
+            AND i.resolved_at IS NULL AND i.subject_kind = 'monitor' AND i.track <> 'certificate'
+            AND (i.paged OR g.quiet)
+        GROUP BY i.subject_id";
+    let mut members = BTreeMap::new();
+    for row in &tx.fetch_all(SQL, params![organisation_id, now]).await? {
+        if let Ok(id) = row.get::<String>("subject_id")?.parse::<Uuid>() {
+            members.insert(id, row.get::<i64>("ends_at")?);
+        }
+    }
+    Ok(members)
+}
+
 /// Opens a group and returns its id. If the lead had a group of this kind before, that one opens
 /// again, because a lead has only one of each kind.
 pub async fn insert(

@@ -132,6 +132,9 @@ async fn silence_of_a_lead_covers_its_group() {
         asked.after(0).await;
         asked.silence(asked.scene.incident("first").await.id, 30).await;
         assert_eq!(asked.get("silences").await["items"][0]["matchers"]["monitors"][0], "first");
+        let board = asked.get("board").await;
+        let held = |place: usize| board["items"][place]["held_until"].as_str();
+        assert!(held(0).is_some() && held(0) == held(1), "{board}");
         assert_eq!(asked.after(39 * MINUTE).await, NOTHING);
         assert_eq!(asked.after(2 * MINUTE).await, ["lead opened first"]);
     })

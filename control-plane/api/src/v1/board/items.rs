@@ -5,7 +5,8 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::notification::suppression::Suppression;
 use hyperverge_control_store::limits::BEHIND_AFTER_MS;
 use hyperverge_control_store::states::{self, MonitorRegions, RegionItem};
-use hyperverge_control_store::{StoreError, Tx, regions, suppressions};
+use hyperverge_control_store::{StoreError, Tx, groups, regions, suppressions};
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// What all monitors of a board share.
@@ -15,18 +16,27 @@ pub(super) struct Surroundings {
     pub(super) regions: Vec<String>,
     pub(super) behind_seconds: Option<i64>,
     suppressions: Vec<Suppression>,
+    /// Until when the silence of their group covers these monitors.
+    silenced_members: BTreeMap<Uuid, i64>,
 }
 
 impl Surroundings {
     pub(super) async fn read(tx: &mut Tx, organisation: Uuid) -> Result<Self, StoreError> {
         let now = tx.now().await?;
         let lag = states::lag(tx, Some(organisation), now).await?;
+        let suppressions = suppressions::active(tx, organisation, now).await?;
+        let silenced_members = if suppressions.iter().any(|it| it.incident_id.is_some()) {
+            groups::silenced_members(tx, organisation, now).await?
+        } else {
+            BTreeMap::new()
+        };
         Ok(Self {
             organisation,
             now,
             regions: regions::names(tx, organisation).await?,
             behind_seconds: (lag > BEHIND_AFTER_MS).then_some(lag / 1_000),
-            suppressions: suppressions::active(tx, organisation, now).await?,
+            suppressions,
+            silenced_members,
         })
     }
 
@@ -45,7 +55,8 @@ impl Surroundings {
             .suppressions
             .iter()
             .filter(|it| it.matchers.take_monitor(&item.name, &item.labels));
-        held.map(|it| Timestamp(it.ends_at)).max()
+        let with_group = self.silenced_members.get(&item.id).copied();
+        held.map(|it| it.ends_at).chain(with_group).max().map(Timestamp)
     }
 }
 
