@@ -114,7 +114,7 @@ impl Create {
 async fn record(tx: &mut Tx, caller: &Caller, path: &str, view: &Value) -> Result<(), Problem> {
     let kind = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let text = |name: &str| view[name].as_str().unwrap_or_default().to_owned();
-    let names = ["name", "comment", "region", "text", "reason"].map(text);
+    let names = ["name", "comment", "region", "text", "reason", "title"].map(text);
     let name = names.iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
     let act = Act {
         action: "created",

@@ -263,7 +263,8 @@ pub(super) async fn record(
     changes: Changes,
 ) -> Result<(), StoreError> {
     let text = |name: &str| view[name].as_str().unwrap_or_default();
-    let name = ["name", "comment", "reason"].into_iter().map(text).find(|it| !it.is_empty());
+    let name =
+        ["name", "comment", "reason", "title"].into_iter().map(text).find(|it| !it.is_empty());
     let name = name.unwrap_or_default();
     let kind = kind.replace(' ', "-");
     audit::record(tx, caller, Act { action, kind: &kind, id: text("id").to_owned(), name, changes })
