@@ -45,3 +45,11 @@ export function labelProblem(text: string, chosen: string[]): string | undefined
 /** Whether `labels` has all of `wanted`, in which `*` stands for any value. */
 export const hasLabels = (labels: Record<string, string>, wanted: Record<string, string>): boolean =>
   Object.entries(wanted).every(([name, value]) => Object.hasOwn(labels, name) && (value === "*" || labels[name] === value));
+
+/** The addresses in a list, also as mail programs write it: `"Lee, Ann" <ann@example.com>; bob@example.com`. */
+export const mailAddresses = (text: string): string[] =>
+  text.replace(/"[^"]*"(?=\s*<)/g, "").split(/[,;\n]/).flatMap((entry) => {
+    const words = entry.split(/[\s<>]+/).filter(Boolean);
+    // Without brackets, every word is meant as an address, and the API refuses a wrong one.
+    return /<.*@.*>/.test(entry) ? words.filter((word) => word.includes("@")) : words;
+  });

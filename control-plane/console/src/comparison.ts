@@ -85,7 +85,7 @@ export const standsOut = (one: RegionFigures, all: RegionFigures[], measure: Mea
 /** The phase and the start of the present slowdown, else the end of the worst one, else the median. */
 export function changeNote({ slowdowns, p50 }: RegionFigures, now: number): string {
   const worst = ongoing(slowdowns) ?? greatest(slowdowns, excess);
-  if (!worst) return millis(p50);
+  if (!worst) return `median ${millis(p50)}`;
   if (worst.ended_at) return `for ${span(Date.parse(worst.ended_at) - Date.parse(worst.started_at))}, ended ${stamp(worst.ended_at, now)}`;
   const phase = PHASES.find((one) => one === worst.phase);
   return `${phase ? `${PHASE[phase]} ` : ""}${millis(worst.observed)} since ${stamp(worst.started_at, now)}`;

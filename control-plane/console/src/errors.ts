@@ -8,7 +8,7 @@ const NO_ANSWER = /^(Failed to fetch|NetworkError|Load failed)/;
 
 /** Adds the capital and the full stop. A first word such as `orders-api` is a name, and keeps its case. */
 function whole(fragment: string): string {
-  const text = fragment.trim().replace(/^[a-z](?=[a-z]*(?:[,;:]?\s|$))/, (letter) => letter.toUpperCase());
+  const text = fragment.trim().replace(/(?<=(after|of) )starts_at\b/, "the start").replace(/^[a-z](?=[a-z]*(?:[,;:]?\s|$))/, (letter) => letter.toUpperCase());
   return text === "" || /[.?!]$/.test(text) ? text : `${text}.`;
 }
 
@@ -19,6 +19,8 @@ export const fieldLabel = (field: string): string =>
 /** A broken rule, with the label of its field as the subject. */
 export function ruleSentence(label: string, rule: string): string {
   if (!STARTS_WITH_VERB.test(rule)) return whole(rule);
+  // This is about the value, and not about the field.
+  if (rule.startsWith("already has an account")) return whole(`this address ${rule}`);
   return whole(label ? `“${label}” ${rule}` : `it ${rule}`);
 }
 

@@ -87,7 +87,7 @@ function Silence(): JSX.Element | null {
   useEffect(() => {
     document.body.classList.toggle("silent", since !== null);
   }, [since]);
-  if (since !== null) return <p class="silence" role="alert">Not live: the control plane does not answer. This page shows the state at {clock(since)}.</p>;
+  if (since !== null) return <p class="silence" role="alert">Not live: {expired.value ? "your session has ended" : "the control plane does not answer"}. This page shows the state at {clock(since)}.</p>;
   const behind = behindSeconds.value;
   return behind === null ? null : <p class="silence" role="status">Results are up to {span(behind * 1000)} behind. A monitor without newer ones is not shown as up.</p>;
 }

@@ -56,6 +56,16 @@ export function full(at: string | number): string {
   return `${new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23", ...zone() })}${utc.value ? " UTC" : ""}`;
 }
 
+/** A time of a schedule, on the clock of the schedule's own zone. */
+export function inZone(at: string, timeZone: string): string {
+  try {
+    return `${new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short", hourCycle: "h23", timeZone })} ${timeZone}`;
+  } catch {
+    // An older browser does not know every zone.
+    return full(at);
+  }
+}
+
 const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /** A span as the API writes it: `90s`, `1m30s`. */

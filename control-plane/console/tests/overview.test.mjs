@@ -5,6 +5,7 @@ import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { summarise } = (await runnerImport("./src/overview/regions.ts")).module;
+const { offlineRegions, presentBoard, presentFigures } = (await runnerImport("./src/overview/offline.ts")).module;
 const { sorted, sortingOf } = (await runnerImport("./src/overview/sorting.ts")).module;
 const { calm, troubles } = (await runnerImport("./src/overview/troubles.ts")).module;
 
@@ -50,4 +51,21 @@ test("monitors without a value come last in both directions", () => {
   const items = [item("none", null), item("down", "down"), item("slow", 900), item("quick", 5)];
   const order = (text) => sorted(items, sortingOf(text), ["eu"]).map(({ name }) => name).join();
   assert.deepEqual(["region:eu", "-region:eu", "region:gone"].map(order), ["quick,slow,down,none", "down,slow,quick,none", "none,down,slow,quick"]);
+});
+
+test("a banner names the silence and the group of its incident", () => {
+  const incidents = [{ ...incident("a", "down"), notified: true, group: { summary: "one host" } }, incident("b", "down")];
+  const all = troubles({ counts: COUNTS, incidents, agents: [], channels: [], monitors: new Map([["a", { held_until: "t" }]]) });
+  assert.deepEqual(all.map(({ notes }) => notes), [["Not acknowledged", "Notifications suppressed", "In a group: one host"], ["Nobody was notified"]]);
+});
+
+test("nothing is up on the word of offline regions alone", () => {
+  const lost = (region) => ({ region, lost_at: "t2", last_heartbeat_at: "t1", monitors: 1 });
+  const offline = offlineRegions([lost("eu"), lost("us"), { region: "us" }]);
+  const items = [item("alone", 5, null), item("both", 5, 5), item("job", null, null)].map((one) => [one.id, { ...one, verdict: "up" }]);
+  const board = presentBoard({ regions: ["eu", "us"], counts: { ...COUNTS, up: 3 }, items: new Map(items) }, offline);
+  assert.deepEqual([...board.items.values()].map(({ verdict, seats }) => [verdict, seats[0]?.state]), [["unknown", "unknown"], ["up", "unknown"], ["up", undefined]]);
+  assert.deepEqual([board.counts.up, board.counts.unknown], [2, 1]);
+  const figures = [["eu", "up"], ["eu", "down"], ["us", "up"]].map(([region, state]) => ({ region, state }));
+  assert.deepEqual(presentFigures(figures, offline).map(({ state }) => state), ["unknown", "down", "up"]);
 });

@@ -6,6 +6,7 @@ import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { duration, milliseconds, span } = (await runnerImport("./src/time.ts")).module;
+const { mailAddresses } = (await runnerImport("./src/choices.ts")).module;
 const { ruleSentence, sentence } = (await runnerImport("./src/errors.ts")).module;
 
 const sources = readdirSync("src", { recursive: true }).filter((name) => /\.tsx?$/.test(name) && name !== "api/types.ts");
@@ -31,4 +32,9 @@ test("a message becomes a sentence once, and a name keeps its case", () => {
   assert.equal(sentence(sentence(new Error("too many attempts; try again"))), "Too many attempts; try again.");
   assert.equal(sentence("orders-api is paused"), "orders-api is paused.");
   assert.match(sentence(new TypeError("Failed to fetch")), /^The control plane does not answer/);
+});
+
+test("addresses lose their display names, and a wrong one stays for the API to refuse", () => {
+  assert.deepEqual(mailAddresses('Ann Lee <a@x.org>, "Lee, Bo" <b@x.org>; c@x.org d@x.org Eve<e@x.org>'), ["a@x.org", "b@x.org", "c@x.org", "d@x.org", "e@x.org"]);
+  assert.deepEqual(mailAddresses("ann, Bo <bo>"), ["ann", "Bo", "bo"]);
 });

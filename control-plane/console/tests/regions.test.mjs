@@ -5,7 +5,7 @@ import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { cellOf, changeNote, isOdd, mostUnusual, presentOf } = (await runnerImport("./src/comparison.ts")).module;
-const { incidentBadge, incidentState, otherReasons } = (await runnerImport("./src/incident.ts")).module;
+const { incidentBadge, incidentState, otherReasons, reportsDuring } = (await runnerImport("./src/incident.ts")).module;
 const { around, between, rangeOf } = (await runnerImport("./src/range.ts")).module;
 const { SIZE, scaleOf } = (await runnerImport("./src/scale.ts")).module;
 const { standing } = (await runnerImport("./src/standing.ts")).module;
@@ -107,4 +107,12 @@ test("the reasons of a decision leave out the count of the regions", () => {
   const arithmetic = "0 of 3 regions down; the quorum is 2";
   const reasons = [arithmetic, `the verdict is up: ${arithmetic}`, "it did not get worse"];
   assert.deepEqual(otherReasons({ reasons, vote: { arithmetic } }), ["The verdict is up.", "It did not get worse."]);
+});
+
+test("a job's incident names no region, and has the reports since the last success", () => {
+  assert.equal(incidentBadge({ subject: { kind: "monitor" }, verdict: "down", regions: [{ region: "the job", state: "down" }] }), "Down");
+  const at = (minute) => `2026-01-01T00:0${minute}:00Z`;
+  const reports = ["failure", "success", "log", "failure", "success", "failure"].map((kind, minute) => ({ kind, at: at(minute) })).reverse();
+  const kinds = (resolved_at) => reportsDuring({ started_at: at(3), resolved_at }, reports).map(({ kind }) => kind).join();
+  assert.deepEqual([kinds(at(4)), kinds(null)], ["success,failure,log,success", "failure,success,failure,log,success"]);
 });

@@ -77,6 +77,9 @@ async function ask(): Promise<void> {
 
 async function poll(): Promise<void> {
   if (!signedIn.value) return;
+  const before = answeredAt;
+  // A request that hangs fails much later. The first one may be slow, because it has all monitors.
+  if (next !== null) window.setTimeout(() => { if (answeredAt === before) silentSince.value = before; }, STALE_MS - EVERY_MS);
   try {
     await ask();
     answeredAt = Date.now();

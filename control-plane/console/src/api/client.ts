@@ -55,7 +55,10 @@ async function exchange(request: Request): Promise<Response> {
   const body = (await request.text()) || undefined;
   let response = await send(request, body);
   const needsSession = !new URL(request.url).pathname.startsWith(`${BASE}/auth/`);
-  if (response.status === 401 && needsSession && (await resume())) response = await send(request, body);
+  if (response.status === 401 && needsSession) {
+    if (!(await resume())) throw new Refused(401, "your session has ended", []);
+    response = await send(request, body);
+  }
   if (!response.ok) throw await refused(response);
   return response;
 }

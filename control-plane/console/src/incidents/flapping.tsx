@@ -7,6 +7,9 @@ import { Action } from "../parts/form";
 import { duration, milliseconds, span, stamp } from "../time";
 import "./on-call.css";
 
+const ALONE = "Its channels are notified of the recovery.";
+const IN_GROUP = "This ends no other incident of its group, and the notification of the recovery can wait for those.";
+
 export function Flapping({ incident, flapping, reload }: { incident: Incident; flapping: IncidentFlapping; reload: () => void }): JSX.Element {
   const { changes, within, settle, resolves_at } = flapping;
   const [whole, left] = [milliseconds(settle), Date.parse(resolves_at ?? "") - now()];
@@ -22,7 +25,7 @@ export function Flapping({ incident, flapping, reload }: { incident: Incident; f
         {resolves_at && <progress aria-label="Time up" max={whole} value={whole - left} />}
       </div>
       {resolves_at && (
-        <Action needs="editor" harmless sure="Resolve it now? Its channels are notified of the recovery. If it fails again, a new incident opens."
+        <Action needs="editor" harmless sure={`Resolve it now? ${incident.group ? IN_GROUP : ALONE} If it fails again, a new incident opens.`}
           act={() => api.POST("/incidents/{id}/resolve", byId(incident.id)).finally(reload)}>Resolve now</Action>
       )}
     </section>

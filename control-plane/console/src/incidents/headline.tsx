@@ -40,13 +40,13 @@ export function Headline({ incident, lead }: HeadlineProps): JSX.Element {
           {resolved_at && <li>Ended {full(incident.recovered_at ?? resolved_at)}</li>}
           {resolved_at && incident.acknowledged_by && <li>Acknowledged by {acknowledger(incident)}</li>}
           <SubjectLink incident={incident} />
-          {group && <li><a href={href(`/incidents?group=${group.id}`)}>One of several: {group.summary}</a></li>}
+          {group && <li><a href={href(`/incidents?group=${group.id}`)}>In a group: {group.summary}</a></li>}
           {group?.state === "open" && lead && lead.id !== incident.id && (
-            <li><a href={href(`/incidents/${lead.id}`)}>Act on the whole group</a></li>
+            <li><a href={href(`/incidents/${lead.id}`)}>Acknowledge or silence the whole group</a></li>
           )}
         </ul>
       </div>
-      <p class="lasted"><b class="number">{lasted(incident, now())}</b> {resolved_at ? "in all" : "so far"}</p>
+      <p class="lasted"><b class="number">{lasted(incident, now())}</b> {resolved_at ? (incident.recovered_at ? "until it recovered" : "in all") : "so far"}</p>
     </div>
   );
 }

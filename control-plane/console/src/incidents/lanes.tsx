@@ -74,7 +74,7 @@ export function Lanes({ lanes, began }: { lanes: IncidentLanes; began: number })
       <Axis from={from} to={to} />
       <ol class="marks">
         {marks.map((mark, place) => (
-          <li key={place}><Pin kind={mark.kind} /> {MARK[mark.kind]?.[0] ?? mark.kind} after <b>{span(Date.parse(mark.at) - began)}</b></li>
+          <li key={place}><Pin kind={mark.kind} /> {MARK[mark.kind]?.[0] ?? mark.kind}{notified.indexOf(mark) > 0 && " again"} after <b>{span(Date.parse(mark.at) - began)}</b></li>
         ))}
       </ol>
     </Card>

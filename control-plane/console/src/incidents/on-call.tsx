@@ -18,6 +18,8 @@ const SILENCE_HOURS = [1, 4, 12, 24];
 
 interface Props {
   incident: Incident;
+  /** Whether its buttons act on a group that it leads. */
+  isGroup?: boolean;
   reload: () => void;
 }
 
@@ -33,11 +35,12 @@ export function OnCall({ incident, next: { data, error }, reload }: Props & { ne
   // The buttons must not wait for the forecast.
   const { unacknowledged, acknowledged } = data ?? { unacknowledged: Number(incident.state === "open"), acknowledged: Number(incident.state === "acknowledged") };
   if (unacknowledged + acknowledged === 0) return null;
+  const shared = { incident, reload, isGroup: unacknowledged + acknowledged > 1 || incident.state === "resolved" };
   return (
     <div class="on-call">
-      <Acknowledgement incident={incident} open={unacknowledged} done={acknowledged} reload={reload} />
+      <Acknowledgement {...shared} open={unacknowledged} done={acknowledged} />
       <Tile icon={BellOff} title="Silence" isOn={Boolean(data?.suppression)}>
-        {data?.suppression ? <Suppressed incident={incident} hold={data.suppression} reload={reload} /> : <Silence incident={incident} reload={reload} />}
+        {data?.suppression ? <Suppressed {...shared} hold={data.suppression} /> : <Silence {...shared} />}
       </Tile>
       <Tile icon={BellRing} title="Next escalation">
         {error ? <p class="refusal" role="alert">This is not known. {sentence(error)}</p> : data && <Next incident={incident} next={data} />}
@@ -46,10 +49,9 @@ export function OnCall({ incident, next: { data, error }, reload }: Props & { ne
   );
 }
 
-function Acknowledgement({ incident, open, done, reload }: Props & { open: number; done: number }): JSX.Element {
-  const { id, acknowledged_at, state } = incident;
-  const isGroup = open + done > 1 || state === "resolved";
-  const group = isGroup ? `${done} of ${plural(open + done, "open incident")} in its group` : "";
+function Acknowledgement({ incident, isGroup, open, done, reload }: Props & { open: number; done: number }): JSX.Element {
+  const { id, acknowledged_at } = incident;
+  const group = isGroup ? `This is for its whole group. Acknowledged: ${done} of ${plural(open + done, "open incident")}.` : "";
   return (
     <Tile icon={UserCheck} title="Acknowledgement" isOn={open === 0}>
       <p class="statement" role="status">{open > 0 ? `Not acknowledged${done > 0 ? " in full" : ""}` : `Acknowledged${acknowledged_at ? ` by ${acknowledger(incident)}` : ""}`}</p>
@@ -67,14 +69,14 @@ function Acknowledgement({ incident, open, done, reload }: Props & { open: numbe
   );
 }
 
-const Silence = ({ incident, reload }: Props): JSX.Element => (
+const Silence = ({ incident, isGroup, reload }: Props): JSX.Element => (
   <>
     <p class="statement" role="status">Not silenced</p>
-    <p class="hint">A silence suppresses notifications. Checks go on.</p>
+    <p class="hint">A silence suppresses notifications{isGroup && " of its whole group"}. Checks go on.</p>
     <div class="buttons">
       {SILENCE_HOURS.map((hours, place) => (
         <Action key={hours} needs="editor" by={place === 0 ? "s" : undefined}
-          act={() => silenceIncident(incident.id, `Incident of ${subjectName(incident.subject)}`, hours).then(reload)}>
+          act={() => silenceIncident(incident.id, `${isGroup ? "Group" : "Incident"} of ${subjectName(incident.subject)}`, hours).then(reload)}>
           <span class="unseen">Silence for </span>{hours} h
         </Action>
       ))}

@@ -4,6 +4,7 @@ import { behindSeconds, firstPage, live, silentSince } from "../api/board";
 import { type Loaded, useLoad } from "../api/load";
 import type { PageAgent, PageRegionDifference } from "../api/types";
 import { useDifferences } from "../parts/differences";
+import { type Offline, offlineRegions } from "./offline";
 import { type RegionSummary, summarise } from "./regions";
 
 const REFRESH_SECONDS = 5;
@@ -20,9 +21,17 @@ export interface Present {
 
 export const hasLoaded = ({ data, error }: { data: unknown; error: string }): boolean => data !== undefined && !error;
 
+export const useAgents = (): Loaded<PageAgent> => useLoad("/agents", { query: { state: "enrolled,quarantined", limit: LISTED } }, REFRESH_SECONDS);
+
+/** The same map for as long as the same regions are offline. */
+export function useOffline({ data }: Loaded<PageAgent>): Offline {
+  const offline = offlineRegions(data?.items ?? []);
+  return useMemo(() => offline, [[...offline].join()]);
+}
+
 export function usePresent(): Present {
   const board = live.value ?? firstPage.value;
-  const agents = useLoad("/agents", { query: { state: "enrolled,quarantined", limit: LISTED } }, REFRESH_SECONDS);
+  const agents = useAgents();
   const differences = useDifferences();
   const isComplete = live.value !== null && silentSince.value === null && behindSeconds.value === null && hasLoaded(agents) && hasLoaded(differences);
   const regions = useMemo(

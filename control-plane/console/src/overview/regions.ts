@@ -3,6 +3,7 @@ import { median } from "d3-array";
 import type { Agent, BoardItem, RegionDifference } from "../api/types";
 import { millis, plural } from "../time";
 import type { State } from "../words";
+import { isOffline } from "./offline";
 
 export interface RegionSummary {
   name: string;
@@ -11,8 +12,6 @@ export interface RegionSummary {
   headline: string;
   detail: string;
   since?: string | null;
-  /** All its agents are offline. */
-  isOffline?: boolean;
   /** It checks no monitor. */
   isIdle?: boolean;
 }
@@ -25,9 +24,6 @@ export interface RegionFacts {
   /** Whether all of this is loaded and current. Without that, no region is up. */
   isComplete: boolean;
 }
-
-/** An ephemeral or a draining agent may leave. */
-export const isOffline = (agent: Agent): boolean => Boolean(agent.lost_at) && !agent.draining && !(agent.ephemeral && !agent.monitors);
 
 export function summarise({ regions, items, agents, differences, isComplete }: RegionFacts): RegionSummary[] {
   const tallies = regions.map((name) => ({ name, up: 0, degraded: 0, down: 0, unknown: 0, durations: [] as number[] }));
@@ -46,7 +42,7 @@ export function summarise({ regions, items, agents, differences, isComplete }: R
     const difference = (kind: string): RegionDifference | undefined => differences.find((one) => one.kind === kind && (one.region ?? name) === name);
     const slow = difference("slow");
     const others = isComplete ? `${up.toLocaleString()} up` : "";
-    if (offline.length > 0 && offline.length === own.length) return { name, state: down > 0 ? "down" : "degraded", headline: "Offline", detail: "", since: lastSeen, isOffline: true };
+    if (offline.length > 0 && offline.length === own.length) return { name, state: down > 0 ? "down" : "degraded", headline: "Offline", detail: "", since: lastSeen };
     if (down > 0) return { name, state: "down", headline: `${down.toLocaleString()} down`, detail: others, since: difference("failing")?.since };
     if (slow) return { name, state: "degraded", headline: "Slow", detail: "", since: slow.since };
     if (degraded > 0) return { name, state: "degraded", headline: `${degraded.toLocaleString()} degraded`, detail: others };

@@ -24,7 +24,8 @@ export function Situation({ counts, present }: { counts: BoardCounts | undefined
   const channels = useLoad("/channels", { query: { limit: LISTED } }, CHANNELS_SECONDS);
   const { agents, differences, regions } = present;
   const loads = [incidents, channels, agents, differences];
-  const all = counts ? troubles({ counts, incidents: incidents.data?.items ?? [], agents: agents.data?.items ?? [], channels: channels.data?.items ?? [] }) : [];
+  const facts = { incidents: incidents.data?.items ?? [], agents: agents.data?.items ?? [], channels: channels.data?.items ?? [], monitors: live.value?.items };
+  const all = counts ? troubles({ counts, ...facts }) : [];
   const error = [incidents, channels, agents].find((load) => load.error)?.error;
   const isWaiting = !live.value || loads.some((load) => !load.data && !load.error);
   // A banner already names the failing regions of its monitor.

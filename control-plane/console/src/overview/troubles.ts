@@ -1,8 +1,9 @@
 // What is wrong now, where and since when.
-import type { Agent, BoardCounts, Channel, Incident } from "../api/types";
-import { acknowledger, incidentState } from "../incident";
+import type { Agent, BoardCounts, BoardItem, Channel, Incident } from "../api/types";
+import { attention, incidentState } from "../incident";
 import { plural } from "../time";
-import { type RegionSummary, isOffline } from "./regions";
+import { isOffline } from "./offline";
+import type { RegionSummary } from "./regions";
 
 /** More regions are not named. The incident's summary counts them. */
 const NAMED = 6;
@@ -25,31 +26,31 @@ export interface TroubleFacts {
   incidents: Incident[];
   agents: Agent[];
   channels: Channel[];
-}
-
-function attention(incident: Incident): string {
-  if (incident.acknowledged_by) return `Acknowledged by ${acknowledger(incident)}`;
-  return incident.notified ? "Not acknowledged" : "Nobody was notified";
+  monitors?: Map<string, BoardItem>;
 }
 
 const UNDELIVERED = "None is lost: each is retried, or kept as a dead letter";
 const channelFails = (name: string): string => `Notifications to the channel ${name} fail`;
 
-function ofIncident(incident: Incident): Trouble {
-  const { subject, summary } = incident;
+function ofIncident(incident: Incident, monitor?: BoardItem): Trouble {
+  const { subject, summary, group } = incident;
   const common = { isOutage: incidentState(incident) === "down", subject: subject.id, since: incident.started_at, to: `/incidents/${incident.id}` };
   // A channel's summary has a duration that goes stale, and then the receiver's error.
-  if (subject.kind === "channel") return { ...common, what: channelFails(subject.name), notes: [`Last error: ${summary.replace(/^.*?: /, "")}`, UNDELIVERED, attention(incident)] };
+  if (subject.kind === "channel") return { ...common, what: channelFails(subject.name), notes: [`Last error: ${summary.replace(/^.*?: /, "")}`, UNDELIVERED, ...attention(incident)] };
   const failing = incident.regions.filter(({ state }) => state === "down" || state === "degraded").map(({ region }) => region);
   return {
     ...common,
     what: subject.kind === "monitor" ? summary : summary.replace(/^(the|region|agent) /, (word) => word.charAt(0).toUpperCase() + word.slice(1)),
-    notes: [...(failing.length > 1 && failing.length <= NAMED ? [`In ${failing.join(", ")}`] : []), attention(incident)],
+    notes: [
+      ...(failing.length > 1 && failing.length <= NAMED ? [`In ${failing.join(", ")}`] : []),
+      ...attention(incident, monitor?.held_until),
+      ...(group ? [`In a group: ${group.summary}`] : []),
+    ],
   };
 }
 
 /** The outages first. An agent or a channel is listed at once, although its incident opens minutes later. */
-export function troubles({ counts, incidents, agents, channels }: TroubleFacts): Trouble[] {
+export function troubles({ counts, incidents, agents, channels, monitors }: TroubleFacts): Trouble[] {
   const isReported = (kind: string, key: string): boolean => incidents.some(({ subject }) => subject.kind === kind && [subject.id, subject.name].includes(key));
   const unlisted = (verdict: "down" | "degraded"): Trouble[] => {
     const listed = new Set(incidents.filter((one) => one.subject.kind === "monitor" && incidentState(one) === verdict).map(({ subject }) => subject.id));
@@ -67,7 +68,7 @@ export function troubles({ counts, incidents, agents, channels }: TroubleFacts):
       { isOutage: false, what: `An agent in ${region} is offline`, notes: [`Host ${host_name}`], since: last_heartbeat_at, to: `/regions?view=agents#${id}` }
     )),
     // The differences between regions already say what an incident of latency says.
-    ...incidents.filter(({ subject }) => subject.kind !== "latency").map(ofIncident),
+    ...incidents.filter(({ subject }) => subject.kind !== "latency").map((one) => ofIncident(one, monitors?.get(one.subject.id))),
     ...unlisted("degraded"),
   ];
   return all.sort((a, b) => Number(b.isOutage) - Number(a.isOutage));

@@ -149,7 +149,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
               ? <Sections sections={SECTIONS} kind={kind} scope={spec} problems={problems} change={setSpec} />
               : <div class="field code"><CodeEditor label="The monitor as the API takes it" value={text} change={setText} /></div>}
             <Rest problems={problems} shown={text === null ? shownOptions(SECTIONS, kind, spec).flatMap(fieldsOf) : []} />
-            {clash && <Both mine={clash.mine} theirs={changes(base.spec, clash.theirs.spec)} goOn={goOn} />}
+            {clash && <Both noun="monitor" mine={clash.mine} theirs={changes(base.spec, clash.theirs.spec)} goOn={goOn} />}
             <div class="inline">
               <Action type="submit" class="button main" act={save}>{id ? "Save" : "Create monitor"}</Action>
               <a class="button" href={href(stored ? `/monitors/${stored}` : "/")} onClick={dropDraft}>Cancel</a>

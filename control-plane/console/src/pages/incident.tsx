@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";
-import { incidentBadge, incidentState } from "../incident";
+import { incidentBadge, incidentState, isOfJob } from "../incident";
 import { Decisions } from "../incidents/decisions";
 import { Flapping } from "../incidents/flapping";
 import { Headline } from "../incidents/headline";
@@ -13,6 +13,7 @@ import { Evidence } from "../parts/evidence";
 import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { IncidentPost } from "../parts/incident-post";
+import { JobEvidence } from "../parts/job-reports";
 import { Notified } from "../parts/notified";
 import { Nothing, Page } from "../parts/page";
 import { IncidentPaths } from "../parts/paths";
@@ -36,15 +37,18 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
     const body = await answer(api.GET("/incidents/{id}/post-mortem", { ...byId(id), parseAs: "text", headers: { Accept: "text/markdown" } }));
     save(`post-mortem-${incident.subject.name}.md`, body);
   };
+  const flapping = incident.flapping && <Flapping incident={incident} flapping={incident.flapping} reload={reload} />;
+  const isUpAgain = Boolean(incident.flapping?.resolves_at);
   return (
     <Page title={subjectName(incident.subject)} under={["Incidents", "/incidents"]}
       badge={<Badge state={incidentState(incident)}>{incidentBadge(incident)}</Badge>}
       actions={<Action act={postMortem}>Post-mortem</Action>}>
       <Headline incident={incident} lead={data.group?.lead} />
+      {isUpAgain && flapping}
       <OnCall incident={incident} next={next} reload={reload} />
-      {incident.flapping && <Flapping incident={incident} flapping={incident.flapping} reload={reload} />}
+      {!isUpAgain && flapping}
       {lanes.data && lanes.data.regions.length > 0 && <Lanes lanes={lanes.data} began={began} />}
-      <Evidence id={id} isOver={incident.state === "resolved"} />
+      {isOfJob(incident) ? <JobEvidence incident={incident} /> : <Evidence id={id} isOver={incident.state === "resolved"} />}
       <IncidentPaths id={id} />
       <div class="two">
         <Decisions decisions={decisions} />

@@ -1,11 +1,12 @@
 // Incidents, open ones first, then by day.
 import type { JSX } from "preact";
 import { useContext } from "preact/hooks";
+import { live } from "../api/board";
 import { now } from "../api/client";
 import { OpenIncidents } from "../api/incidents";
 import { useLoad } from "../api/load";
-import type { Incident } from "../api/types";
-import { acknowledger, incidentBadge, incidentState } from "../incident";
+import type { Incident, RegionDifference } from "../api/types";
+import { attention, incidentBadge, incidentState } from "../incident";
 import { Differences, useDifferences } from "../parts/differences";
 import { Tabs } from "../parts/form";
 import { Glyph } from "../parts/glyph";
@@ -42,6 +43,9 @@ export function Incidents(): JSX.Element {
   const listed = new Set(data?.items.map((incident) => incident.id));
   const open = [...(days.get("Open") ?? []), ...(isWhole && data ? (allOpen ?? []).filter((incident) => !listed.has(incident.id)) : [])];
   days.delete("Open");
+  // An open incident of latency already says what is slow in its region.
+  const isListed = ({ kind, region }: RegionDifference): boolean => kind === "slow" && open.some(({ subject }) => subject.kind === "latency" && subject.name === region);
+  const further = differences.data && { ...differences.data, items: differences.data.items.filter((one) => !isListed(one)) };
   return (
     <Page title="Incidents">
       <div class="filter incident-filter">
@@ -53,7 +57,7 @@ export function Incidents(): JSX.Element {
         <Card title="Open" class="incident-list" aside={<small>{plural(open.length, "incident")}</small>}><Lines incidents={open} /></Card>
       )}
       {open.length === 0 && days.size > 0 && allOpen && isWhole && <p class="all-clear"><Glyph state="up" /> No incident is open.</p>}
-      <Differences loaded={differences} most={DIFFERENCES} />
+      <Differences loaded={{ ...differences, data: further }} most={DIFFERENCES} />
       {days.size > 0 && (
         <Card title="Resolved" class="incident-list">
           {[...days].map(([day, incidents]) => <div key={day} class="day"><h3>{day}</h3><Lines incidents={incidents} /></div>)}
@@ -65,12 +69,6 @@ export function Incidents(): JSX.Element {
   );
 }
 
-function handling(incident: Incident): string {
-  if (incident.acknowledged_by) return `Acknowledged by ${acknowledger(incident)}`;
-  if (!incident.notified) return "Nobody was notified";
-  return incident.resolved_at ? "" : "Not acknowledged";
-}
-
 const Lines = ({ incidents }: { incidents: Incident[] }): JSX.Element => (
   <ul class="lines">
     {incidents.map((incident) => (
@@ -80,8 +78,9 @@ const Lines = ({ incidents }: { incidents: Incident[] }): JSX.Element => (
           <span class="what">
             <b>{subjectName(incident.subject)}</b> {incidentBadge(incident) !== "Resolved" && <em>{incidentBadge(incident)}</em>}
             <span class="message">{incident.summary}</span>
+            {incident.group && <small class="message">In a group: {incident.group.summary}</small>}
           </span>
-          <small class="handling">{handling(incident)}</small>
+          <small class="handling">{attention(incident, live.value?.items.get(incident.subject.id)?.held_until).join(" · ")}</small>
           <span class="number">
             <b>{lasted(incident, now())}</b>
             <small class="message">{incident.resolved_at ? `from ${clock(incident.started_at)}` : `since ${stamp(incident.started_at, now())}`}</small>

@@ -12,7 +12,7 @@ import { Matches } from "../parts/pickers";
 import { inWords } from "../parts/repeats";
 import { type Suppression, SuppressionForm, isWindow, textOf } from "../parts/suppression-form";
 import { href } from "../routes";
-import { duration, full, span } from "../time";
+import { duration, full, inZone, span } from "../time";
 import "./maintenance.css";
 
 const STATES = [["active", "Now"], ["pending", "Upcoming"], ["expired", "Past"]] as const;
@@ -27,7 +27,7 @@ function times(one: Suppression): string {
     const rule = `${inWords(one.repeats)}, for ${duration(`${Date.parse(one.ends_at) - Date.parse(one.starts_at)}ms`)}`;
     if (one.state === "expired") return `${rule}, until ${full(lastEnd(one))}`;
     const next = one.next_starts_at ?? (Date.parse(one.starts_at) > now() ? one.starts_at : undefined);
-    return rule + (next ? `, ${one.state === "active" ? "since" : "next on"} ${full(next)}` : "");
+    return rule + (next ? `, ${one.state === "active" ? "since" : "next on"} ${inZone(next, one.repeats.time_zone)}` : "");
   }
   if (one.state === "active") return `ends in ${span(Date.parse(one.ends_at) - now())}`;
   return `${full(one.starts_at)}, for ${span(Date.parse(one.ends_at) - Date.parse(one.starts_at))}`;
@@ -83,7 +83,7 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
         <span class="message when">{times(one)}</span>
         <small class="message">{isWindow(one) ? "Maintenance" : "Silence"} of{" "}
           {hasMatchers && (names.join(", ") || "every monitor")}{wanted && ` with ${wanted}`}
-          {incident && <>{hasMatchers && " and "}<a class="link" href={href(`/incidents/${incident}`)}>one incident</a></>}
+          {incident && <>{hasMatchers && " and "}<a class="link" href={href(`/incidents/${incident}`)}>one incident</a>, with any group that it leads</>}
         </small>
         {isOpen && one.unknown_monitors.length > 0 && <p class="hint caution">No monitor is called {one.unknown_monitors.join(" or ")}.</p>}
         {isOpen && !edited && hasMatchers && <Matches monitors={names} labels={labels} onlyWarns={!wanted} />}

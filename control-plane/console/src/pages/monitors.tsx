@@ -6,7 +6,8 @@ import { readUptimes } from "../api/history";
 import { useRead } from "../api/load";
 import { may } from "../api/me";
 import { sentence } from "../errors";
-import { usePresent } from "../overview/present";
+import { presentBoard } from "../overview/offline";
+import { useOffline, usePresent } from "../overview/present";
 import { Situation } from "../overview/situation";
 import { MOST_BY_UPTIME, sorted, sortingOf } from "../overview/sorting";
 import { RegionTiles, StateFigures } from "../overview/tiles";
@@ -24,8 +25,10 @@ const LABELS = 50;
 const UPTIME_SECONDS = 120;
 
 export function Monitors(): JSX.Element {
-  const board = live.value ?? firstPage.value;
+  const known = live.value ?? firstPage.value;
   const present = usePresent();
+  const offline = useOffline(present.agents);
+  const board = useMemo(() => known && presentBoard(known, offline), [known, offline]);
   const of = (name: string): string => query.value.get(name) ?? "";
   const [text, only, group, sort] = [of("text"), of("state") as State | "", of("group"), of("sort")];
   const [folded, setFolded] = useState<ReadonlySet<string>>(new Set());
@@ -44,7 +47,6 @@ export function Monitors(): JSX.Element {
   const lines = useMemo(() => (group ? grouped(items, group, folded) : items), [items, group, folded]);
   const labels = useMemo(() => [...new Set([...(board?.items.values() ?? [])].flatMap((item) => Object.keys(item.labels)))].sort().slice(0, LABELS), [board]);
   const fold = (value: string): void => setFolded(new Set(folded.has(value) ? [...folded].filter((one) => one !== value) : [...folded, value]));
-  const offline = present.regions.filter(({ isOffline }) => isOffline).map(({ name }) => name).join();
   const total = Object.values(board?.counts ?? {}).reduce((sum, count) => sum + count, 0);
   const isPartial = board !== null && board.items.size < total;
   return (
@@ -70,7 +72,7 @@ export function Monitors(): JSX.Element {
       {uptimes.error && <p class="nothing refused" role="alert">The list may not be in the order of uptime. {sentence(uptimes.error)}</p>}
       {items.length > 0 && board ? (
         <div onPointerMove={touch} onFocusIn={touch}>
-          <Matrix lines={lines} regions={board.regions} slow={slow} offline={offline} fold={fold} sorting={sorting} sortsByUptime={sortsByUptime} />
+          <Matrix lines={lines} regions={board.regions} slow={slow} fold={fold} sorting={sorting} sortsByUptime={sortsByUptime} />
         </div>
       ) : (
         <Nothing loaded={board !== null && !isPartial}>

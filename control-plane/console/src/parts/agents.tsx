@@ -35,19 +35,19 @@ export function Agents({ region }: { region: string }): JSX.Element {
   };
   return (
     <Scrolls label={`Agents of ${region}`}>
-      <table>
+      <table class="figures">
         <thead><tr><th>Host</th><th>State</th><th>Version</th><th class="number">Monitors</th><th class="number">Clock</th><th><span class="unseen">Actions</span></th></tr></thead>
         <tbody>
           {agents.map((agent) => {
             const [state, words] = standing(agent);
             return (
               <tr key={agent.id} id={agent.id}>
-                <td title={agent.id}><b>{agent.host_name}</b>{agent.ephemeral && " (ephemeral)"}</td>
-                <td><Glyph state={state} /> {words}</td>
-                <td>{agent.version}</td>
-                <td class="number">{agent.monitors}</td>
-                <td class="number">{agent.wall_skew_ms === null || agent.wall_skew_ms === undefined ? "" : `${agent.wall_skew_ms} ms`}</td>
-                <td class="number">
+                <td class="whole" title={agent.id}><b>{agent.host_name}</b>{agent.ephemeral && " (ephemeral)"}</td>
+                <td class="whole"><Glyph state={state} /> {words}</td>
+                <td data-label="Version">{agent.version}</td>
+                <td class="number" data-label="Monitors">{agent.monitors}</td>
+                <td class="number" data-label="Clock">{agent.wall_skew_ms === null || agent.wall_skew_ms === undefined ? "" : `${agent.wall_skew_ms} ms`}</td>
+                <td class="number whole">
                   {agent.state === "enrolled" && <Action needs="admin" class="button small" act={post(agent, agent.draining ? "resume" : "drain")}>{agent.draining ? "Resume" : "Drain"}</Action>}
                   {" "}
                   <Action needs="admin" class="button small" sure={`Revoke ${agent.host_name}? It can never come back with its present key.`} act={post(agent, "revoke")}>Revoke</Action>

@@ -7,10 +7,10 @@ import { toState } from "./glyph";
 
 export const stateOf = (item: BoardItem): State => toState(item.verdict, item.enabled);
 
-/** Every word must be found in the name, the title, the target, the kind or a label. */
+/** Every word must be found in the name, the title, the target, the kind or a label, with `:` or `=`. */
 export function matches(item: BoardItem, words: string[]): boolean {
   if (words.length === 0) return true;
-  const labels = Object.entries(item.labels).map(([name, value]) => `${name}:${value}`);
+  const labels = Object.entries(item.labels).map(([name, value]) => `${name}:${value} ${name}=${value}`);
   const text = [item.name, item.title, item.target, item.kind, ...labels].join(" ").toLowerCase();
   return words.every((word) => text.includes(word));
 }

@@ -21,7 +21,7 @@ export function AuditLog(): JSX.Element {
   const actions = <span class="inline"><Action act={download("csv")}>CSV</Action><Action act={download("jsonl")}>JSON Lines</Action></span>;
   return (
     <Card title="Audit log" aside={actions}>
-      <input type="search" aria-label="Name or id of what was changed" placeholder="Name or id of what was changed" value={subject}
+      <input type="search" aria-label="Name or id of what was changed" placeholder="Name or id" value={subject}
         onChange={(event) => { setSubject(event.currentTarget.value.trim()); setCursor(""); }} />
       {data && data.items.length > 0 ? (
         <ul class="lines">{data.items.map((entry) => <Line key={entry.id} entry={entry} />)}</ul>

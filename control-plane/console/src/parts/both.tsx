@@ -15,13 +15,15 @@ export function changes(from: Record<string, unknown>, to: Record<string, unknow
 const said = (value: unknown): string => (value === undefined ? "" : typeof value === "string" ? value : JSON.stringify(value));
 
 interface BothProps {
+  /** What was saved, such as `monitor`. */
+  noun: string;
   mine: Change[];
   theirs: Change[];
   /** With the changes that shall hold on top of what was saved. */
   goOn: (mine: Change[]) => void;
 }
 
-export function Both({ mine, theirs, goOn }: BothProps): JSX.Element {
+export function Both({ noun, mine, theirs, goOn }: BothProps): JSX.Element {
   const fields = [...new Set([...mine, ...theirs].map((change) => change.field))].sort();
   const of = (changes: Change[], field: string): JSX.Element | string => {
     const found = changes.find((change) => change.field === field);
@@ -29,7 +31,7 @@ export function Both({ mine, theirs, goOn }: BothProps): JSX.Element {
   };
   return (
     <div class="sunken both" role="alert">
-      <b>Somebody else saved this monitor meanwhile.</b>
+      <b>Somebody else saved this {noun} meanwhile.</b>
       <div class="scrolls" tabIndex={0} role="region" aria-label="Changes">
         <table>
           <thead><tr><th>Field</th><th>Yours</th><th>Saved</th></tr></thead>

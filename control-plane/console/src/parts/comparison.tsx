@@ -5,6 +5,8 @@ import { live } from "../api/board";
 import { useComparison } from "../api/ranged";
 import type { MonitorComparison } from "../api/types";
 import { type Cell, type Grade, LEGEND, type Measure } from "../comparison";
+import { presentFigures } from "../overview/offline";
+import { useAgents, useOffline } from "../overview/present";
 import { type Range, rangeOf } from "../range";
 import { changedHref, href, narrow, path, query } from "../routes";
 import { Tabs } from "./form";
@@ -31,6 +33,8 @@ export function Comparison<M extends Measure>({ measures, region, children }: Co
   const measure = measures.find((word) => word === query.value.get("by")) ?? measures[0];
   const range = rangeOf(query.value, "24h");
   const { data, error, isBusy } = useComparison(range, { region, label: label || undefined, cursor: cursor || undefined, text: useSettled(text.trim()) || undefined });
+  const offline = useOffline(useAgents());
+  const monitors = data?.items.map((monitor) => ({ ...monitor, regions: presentFigures(monitor.regions, offline) })) ?? [];
   const board = live.value;
   const labels = useMemo(() => {
     const all = [...(board?.items.values() ?? [])].flatMap((item) => Object.entries(item.labels).map((pair) => pair.join(":")));
@@ -50,7 +54,7 @@ export function Comparison<M extends Measure>({ measures, region, children }: Co
         <RangePicker range={range} />
       </div>
       <div aria-busy={isBusy}>
-        {data && data.items.length > 0 ? children(data.items, measure, range)
+        {monitors.length > 0 ? children(monitors, measure, range)
           : <Nothing error={error} loaded={data !== undefined}>{text || label ? <>No monitor matches. <a href={href(path.value)}>Show all</a></> : "There is no monitor to compare."}</Nothing>}
       </div>
       <p class="inline paging">

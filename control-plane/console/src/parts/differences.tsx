@@ -26,6 +26,9 @@ export const Since = ({ at }: { at: string }): JSX.Element => <>since <time date
 
 const Place = ({ region }: { region?: string | null }): JSX.Element => <a href={region ? regionHref(region) : href("/regions")}><b>{region ?? "All regions"}</b></a>;
 
+const remark = ({ kind, monitor_count, elsewhere }: RegionDifference): string =>
+  kind === "slow" && monitor_count > 1 ? `${elsewhere} The durations are those of a typical monitor.` : elsewhere;
+
 interface DifferencesProps {
   loaded: Loaded<PageRegionDifference>;
   /** The others are folded. */
@@ -46,7 +49,7 @@ export function Differences({ loaded: { data, error }, most = SHOWN, isDetailed 
           <Glyph state={difference.kind === "failing" ? "down" : "degraded"} />
           <div>
             <p>
-              <Place region={difference.region} />: {difference.what} <Since at={difference.since} />, for {plural(difference.monitor_count, "monitor")}. <small>{difference.elsewhere}</small>
+              <Place region={difference.region} />: {difference.what} <Since at={difference.since} />, for {plural(difference.monitor_count, "monitor")}. <small>{remark(difference)}</small>
             </p>
             <Affected difference={difference} isDetailed={isDetailed || difference.monitor_count === 1} />
           </div>

@@ -1,17 +1,13 @@
 // A job that reports by itself: how it does that, and what it said.
 import type { JSX } from "preact";
-import { api, byId, now } from "../api/client";
+import { api, byId } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Monitor } from "../api/types";
 import { full } from "../time";
 import { Command } from "./command";
 import { Action } from "./form";
-import { Glyph } from "./glyph";
+import { JobReports } from "./job-reports";
 import { Card, Nothing } from "./page";
-import { Time } from "./time";
-
-const STATE: Record<string, "up" | "down" | "unknown"> = { success: "up", failure: "down" };
-const WORD: Record<string, string> = { start: "Started", success: "Succeeded", failure: "Failed", log: "Wrote" };
 
 /** The five fields of a crontab for an interval, as far as there are such. */
 function fields(interval: string): string {
@@ -48,20 +44,7 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
       )}
       <Card title="Reports" aside={data && <span>Next one due {full(data.due_at)}</span>}>
         {missing && <p>{missing[0]?.toUpperCase()}{missing.slice(1)}.</p>}
-        {data && data.reports.length > 0 ? (
-          <ul class="lines">
-            {data.reports.map((report) => (
-              <li class="channel" key={report.at}>
-                <Time at={report.at} now={now()} exact />
-                <Glyph state={STATE[report.kind] ?? "unknown"} />
-                <span class="grow">
-                  {WORD[report.kind]}{report.exit_code ? ` with exit code ${report.exit_code}` : ""}
-                  {report.log && <details class="told"><summary>Log</summary><pre>{report.log}</pre></details>}
-                </span>
-              </li>
-            ))}
-          </ul>
-        ) : <Nothing error={error} loaded={isCurrent}>The job has not reported yet.</Nothing>}
+        {data && data.reports.length > 0 ? <JobReports reports={data.reports} /> : <Nothing error={error} loaded={isCurrent}>The job has not reported yet.</Nothing>}
       </Card>
     </>
   );

@@ -5,7 +5,7 @@ import type { JSX } from "preact";
 import { memo } from "preact/compat";
 import { now } from "../api/client";
 import type { LoadedHistory } from "../api/history";
-import type { BoardCheck, BoardItem, BoardSeat, MonitorHistory } from "../api/types";
+import type { BoardCheck, BoardItem, MonitorHistory } from "../api/types";
 import { href } from "../routes";
 import { full, percent, span } from "../time";
 import { fits } from "../uptime";
@@ -17,8 +17,6 @@ import { CheckBars, DayStrip, Spark } from "./strip";
 
 /** `brief` has no room for the charts of the past. */
 export type Layout = "phone" | "brief" | "whole";
-
-const OFFLINE: BoardSeat = { state: "unknown", reason: "silent" };
 
 /** `Down for 3 min`. Empty for a monitor that is up. */
 export function lasted(item: BoardItem): string {
@@ -48,17 +46,14 @@ interface RowProps {
   /** The regions that are slower than usual, with commas. As text, it keeps `memo` working. */
   slow: string;
   slowSince: number;
-  offline: string;
   isChosen: boolean;
   pick: ((id: string, range: boolean) => void) | null;
 }
 
-export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, lasted, regions, slow, slowSince, offline, isChosen, pick }: RowProps): JSX.Element => {
+export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, lasted, regions, slow, slowSince, isChosen, pick }: RowProps): JSX.Element => {
   const history = loaded?.history;
   const state = stateOf(item);
   const isSlow = ({ region, due_at }: BoardCheck): boolean => slow.split(",").includes(region) && Date.parse(due_at) >= slowSince;
-  // A region keeps its state for a while after its agents went offline. Its last success is no present one.
-  const seats = item.seats.map((seat, index) => (seat?.state === "up" && offline.split(",").includes(regions[index] ?? "?") ? OFFLINE : seat));
   const Regions = hasColumns ? Seats : RegionLine;
   return (
     <div class={`row ${state}`} role="row" aria-rowindex={place}>
@@ -73,7 +68,7 @@ export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, last
         </small>
       </span>
       <span role="cell" class="recent">{item.kind === "heartbeat" ? <small>Reports by itself</small> : checks && <CheckBars checks={checks} isSlow={isSlow} />}</span>
-      <Regions item={{ ...item, seats }} regions={regions} slow={slow.split(",")} />
+      <Regions item={item} regions={regions} slow={slow.split(",")} />
       {layout === "whole" && <span role="cell" class="day">{history && <Spark changes={history.latency_change} />}</span>}
       <span role="cell" class="past">
         {loaded && fits(loaded.asked, item) && <Uptime history={loaded.history} />}

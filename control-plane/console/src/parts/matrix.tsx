@@ -23,15 +23,13 @@ interface MatrixProps {
   lines: Line[];
   regions: string[];
   slow: Map<string, Slow>;
-  /** The regions whose agents are all offline, with commas. */
-  offline: string;
   /** Folds a group, or opens it. */
   fold: (group: string) => void;
   sorting: Sorting;
   sortsByUptime: boolean;
 }
 
-export function Matrix({ lines, regions, slow, offline, fold, sorting, sortsByUptime }: MatrixProps): JSX.Element {
+export function Matrix({ lines, regions, slow, fold, sorting, sortsByUptime }: MatrixProps): JSX.Element {
   const isNarrow = useNarrow();
   const [table, width] = useWidth();
   // A failing region must not be scrolled out of sight. Without room for all, each row names those that are not well.
@@ -63,7 +61,7 @@ export function Matrix({ lines, regions, slow, offline, fold, sorting, sortsByUp
             <GroupRow key={`group ${line.group}`} head={line} place={first + place + 2} fold={fold} />
           ) : (
             <Row key={line.id} item={line} loaded={histories.value.get(line.id)} checks={newestChecks.value.get(line.id)} place={first + place + 2} layout={layout} hasColumns={hasColumns}
-              lasted={lasted(line)} regions={regions} offline={offline}
+              lasted={lasted(line)} regions={regions}
               slow={slow.get(line.id)?.regions.join() ?? ""} slowSince={slow.get(line.id)?.since ?? Infinity} isChosen={chosen.value.has(line.id)} pick={mayChoose ? pick : null} />
           )))}
         </div>

@@ -1,5 +1,6 @@
 // Who was notified of an incident, and how that went.
 import type { JSX } from "preact";
+import { now } from "../api/client";
 import type { ExplainedDelivery, ExplainedIntent } from "../api/types";
 import { sentence } from "../errors";
 import { span } from "../time";
@@ -9,6 +10,12 @@ import { Card, Nothing, Scrolls } from "./page";
 
 /** A superseded notification is no failure: a newer one, or an acknowledgement, took its place. */
 const DELIVERY: Record<string, State> = { delivered: "up", pending: "degraded", superseded: "paused" };
+
+/** A first attempt that takes longer has waited for something. */
+const LATE_MS = 30_000;
+
+const isLate = ({ state, attempts, created_at, settled_at }: ExplainedDelivery): boolean =>
+  attempts <= 1 && ["pending", "delivered"].includes(state) && (settled_at ? Date.parse(settled_at) : now()) - Date.parse(created_at) > LATE_MS;
 
 interface NotifiedProps {
   deliveries: ExplainedDelivery[];
@@ -41,6 +48,7 @@ export function Notified({ deliveries, intents, began }: NotifiedProps): JSX.Ele
           </table>
         </Scrolls>
       ) : <Nothing loaded>{sentence(waiting[0]?.held ?? "nobody")}</Nothing>}
+      {deliveries.some(isLate) && <p class="hint">A notification can wait for a summary: after five messages in five minutes, a recipient gets one a minute.</p>}
     </Card>
   );
 }

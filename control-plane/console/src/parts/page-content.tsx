@@ -76,7 +76,7 @@ export function ExtraFields({ value, change, problems }: FieldsProps): JSX.Eleme
       <fieldset>
         <legend>Planned work</legend>
         <SelectField label="Repeating maintenance" name="maintenance" problems={problems} options={maintenanceNoticeValues} words={NOTICES} value={value.maintenance} change={(maintenance) => change({ maintenance })}
-          hint="For repeating windows that cover a component. Subscribers are notified once of each occurrence, up to 7 days before it." />
+          hint="For repeating windows that cover a component. Subscribers are notified once of each occurrence, up to 7 days before it. What is already announced stays until you delete its post." />
       </fieldset>
     </>
   );

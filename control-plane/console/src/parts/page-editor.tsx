@@ -1,9 +1,11 @@
 // The form of a status page, beside how it will look.
 import type { JSX } from "preact";
-import { api, byId } from "../api/client";
+import { useState } from "preact/hooks";
+import { Refused, answer, api, byId } from "../api/client";
 import type { StatusPage } from "../api/types";
 import { BASE_PATH } from "../base";
 import { slug } from "../choices";
+import { Both, type Change, changes } from "./both";
 import { useDraft } from "./draft";
 import { Form } from "./form";
 import { TextField } from "./inputs";
@@ -21,12 +23,25 @@ function draftOf({ name, title, published, host, networks, parts, groups, logo, 
   return { name, title, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance };
 }
 
-export function PageEditor({ page, done }: { page?: StatusPage; done: () => void }): JSX.Element {
+export function PageEditor({ page: opened, done }: { page?: StatusPage; done: () => void }): JSX.Element {
+  const [page, setPage] = useState(opened);
+  /** What somebody else saved meanwhile. */
+  const [theirs, setTheirs] = useState<StatusPage>();
   const [draft, change] = useDraft(() => draftOf(page ?? EMPTY));
   const send = async (): Promise<void> => {
     const body = { ...draft, password: (!draft.remove_password && draft.password) || undefined };
-    await (page ? api.PATCH("/status-pages/{id}", { ...byId(page.id, page.revision), body }) : api.POST("/status-pages", { body }));
-    done();
+    try {
+      await (page ? api.PATCH("/status-pages/{id}", { ...byId(page.id, page.revision), body }) : api.POST("/status-pages", { body }));
+      done();
+    } catch (refused) {
+      if (!(page && refused instanceof Refused && refused.status === 412)) throw refused;
+      setTheirs(await answer(api.GET("/status-pages/{id}", byId(page.id))));
+    }
+  };
+  const goOn = (saved: StatusPage, mine: Change[]): void => {
+    change({ ...draftOf(saved), ...Object.fromEntries(mine.map(({ field, to }) => [field, to])) });
+    setPage(saved);
+    setTheirs(undefined);
   };
   const entries = (["parts", "groups", "links", "response_times"] as const).flatMap((list) => draft[list].map((_, place) => `${list}[${place}]`));
   const address = `${location.origin}${BASE_PATH}/status/${slug(draft.name)}`;
@@ -46,6 +61,9 @@ export function PageEditor({ page, done }: { page?: StatusPage; done: () => void
               <AppearanceFields value={draft} change={change} problems={problems} />
               <AccessFields value={draft} change={change} problems={problems} isProtected={Boolean(page?.password)} />
               {page?.source && <p class="hint">The next apply of {page.source} overwrites your change.</p>}
+              {page && theirs && (
+                <Both noun="page" mine={changes(draftOf(page), draftOf(draft))} theirs={changes(draftOf(page), draftOf(theirs))} goOn={(mine) => goOn(theirs, mine)} />
+              )}
             </>
           )}
         </Form>

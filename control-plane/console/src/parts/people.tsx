@@ -62,16 +62,17 @@ export function People({ me }: { me: Me }): JSX.Element {
           ))}
         </ul>
       ) : <Nothing error={error} loaded={false}> </Nothing>}
-      <Invite me={me} reload={reload} />
+      <Invite me={me} invited={data?.invited ?? []} reload={reload} />
     </Card>
   );
 }
 
-function Invite({ me, reload }: { me: Me; reload: () => void }): JSX.Element {
+function Invite({ me, invited, reload }: { me: Me; invited: { email: string; role: string }[]; reload: () => void }): JSX.Element {
   const [email, setEmail] = useState("");
   const [role, setRole] = useState<Role>("editor");
   const [made, setMade] = useState<Invitation | null>(null);
   const [problems, setProblems] = useState<Problems>({});
+  const earlier = invited.find((one) => one.email.toLowerCase() === email.trim().toLowerCase());
   const invite = async (): Promise<void> => {
     try {
       setMade(await answer(api.POST("/people", { body: { email, role } })));
@@ -92,6 +93,7 @@ function Invite({ me, reload }: { me: Me; reload: () => void }): JSX.Element {
         <Field label="Role" name="role" problems={problems}><RoleChoice label="Role" value={role} most={me.role} choose={setRole} /></Field>
         <Action class="button main" act={invite} disabled={email === ""}>Invite</Action>
       </div>
+      {earlier && <p class="hint caution">{earlier.email} is invited as {earlier.role}. A new invitation replaces that one.</p>}
       <Rest problems={problems} shown={["email", "role"]} />
       {made && (
         <div role="status">

@@ -1,9 +1,12 @@
 // What an admin can do with one person's account, and what ends with its removal.
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useContext, useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
+import { OpenIncidents } from "../api/incidents";
 import { useLoad } from "../api/load";
 import type { Me, Member } from "../api/types";
+import { href } from "../routes";
+import { subjectName } from "../words";
 import { Action, Field } from "./form";
 import { Nothing } from "./page";
 import { Time } from "./time";
@@ -57,6 +60,7 @@ export function PersonDetails({ me, person, reload }: PersonProps): JSX.Element 
 
 function Access({ person }: { person: Member }): JSX.Element {
   const { data, error, reload } = useLoad("/people/{id}/access", { path: { id: person.id } });
+  const acknowledged = useContext(OpenIncidents).data?.items.filter(({ acknowledged_by }) => acknowledged_by?.id === person.id) ?? [];
   if (!data) return <Nothing error={error} loaded={false}> </Nothing>;
   return (
     <>
@@ -72,6 +76,11 @@ function Access({ person }: { person: Member }): JSX.Element {
         {data.invitations.map((one) => <li key={one.email}>the invitation of <b>{one.email}</b></li>)}
         {data.enrollment_tokens.map((one) => <li key={one.id}>an enrolment token for <b>{one.region}</b></li>)}
       </ul>
+      {acknowledged.map(({ id, subject }) => (
+        <p key={id} class="hint caution">
+          <span>They acknowledged <a class="link" href={href(`/incidents/${id}`)}>the open incident of {subjectName(subject)}</a>. It stays acknowledged, and does not escalate.</span>
+        </p>
+      ))}
     </>
   );
 }

@@ -107,7 +107,9 @@ function Tile({ monitor, figures, measure, range, look }: TileProps): JSX.Elemen
   const failures = figures.failed > 0 && figures.failed < figures.checks && `${figures.failed.toLocaleString()} failed`;
   // Beside "Down now", a multiple or an end would be read as that of the outage.
   const isSuperseded = measure === "change" && (present?.state === "down" || present?.state === "unknown");
-  const note = [measure === "change" && !isSuperseded && changeNote(figures, now()), failures].filter(Boolean).join(", ");
+  const change = measure === "change" && !isSuperseded && changeNote(figures, now());
+  // After the time of a slowdown, the failures would be read as its own.
+  const note = [change, failures && (change && figures.slowdowns.length > 0 ? `${failures} in the whole range` : failures)].filter(Boolean).join(", ");
   const whole = `${figures.region}: ${[!isSuperseded && cell.text, note, present?.text.toLowerCase()].filter(Boolean).join(", ")}`;
   const isDense = look === "dense";
   return (

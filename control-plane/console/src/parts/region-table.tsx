@@ -3,6 +3,8 @@ import type { JSX } from "preact";
 import { now } from "../api/client";
 import type { RegionFigures, RegionSeries, SeenCertificate, SeriesPoint } from "../api/types";
 import { QUANTILES, isOdd } from "../comparison";
+import { presentFigures } from "../overview/offline";
+import { useAgents, useOffline } from "../overview/present";
 import { regionHref } from "../routes";
 import { date, exactMillis, millis, percent, plural, span } from "../time";
 import { STATE } from "../words";
@@ -16,6 +18,7 @@ const identity = ({ certificate }: RegionFigures): string | undefined => certifi
 
 export function RegionTable({ figures, series }: { figures: RegionFigures[]; series: RegionSeries[] }): JSX.Element {
   const [addresses, certificates] = [figures.map((one) => one.address), figures.map(identity)];
+  const offline = useOffline(useAgents());
   const hasCertificates = certificates.some(Boolean);
   return (
     <Scrolls label="Figures of each region">
@@ -28,7 +31,7 @@ export function RegionTable({ figures, series }: { figures: RegionFigures[]; ser
           </tr>
         </thead>
         <tbody>
-          {figures.map((one) => (
+          {presentFigures(figures, offline).map((one) => (
             <tr key={one.region}>
               <th scope="row"><a href={regionHref(one.region)}>{one.region}</a></th>
               <td class="now"><Now figures={one} /></td>

@@ -19,13 +19,15 @@ export function StatusPosts({ title, pages, incident }: { title: string; pages: 
   const [cursor, setCursor] = useState<string>();
   const [isWriting, setWriting] = useState(false);
   const { data, error, reload } = useLoad("/status-posts", { query: { cursor, incident_id: incident?.id } }, 10);
+  // A post that was written ahead or afterwards has an id of another time.
+  const posts = (data?.items ?? []).toSorted((a, b) => Date.parse(b.starts_at) - Date.parse(a.starts_at));
   // The list of monitors says which components an incident affects.
   const write = <button type="button" class="button small" disabled={incident && !live.value} onClick={() => setWriting(true)}>Write a post</button>;
   return (
     <Card title={title} aside={may("editor") && !isWriting && write}>
       {isWriting && <div class="sunken"><NewPost pages={pages} incident={incident} done={() => { setWriting(false); setCursor(undefined); reload(); }} /></div>}
-      {data && data.items.length > 0 ? (
-        <ul class="lines">{data.items.map((post) => <Post key={post.id} post={post} page={pages.find((page) => page.name === post.page)} incident={incident} reload={reload} />)}</ul>
+      {posts.length > 0 ? (
+        <ul class="lines">{posts.map((post) => <Post key={post.id} post={post} page={pages.find((page) => page.name === post.page)} incident={incident} reload={reload} />)}</ul>
       ) : !isWriting && <Nothing error={error} loaded={data !== undefined}>Nothing was written yet.</Nothing>}
       <div class="inline">
         {cursor && <button type="button" class="button small" onClick={() => setCursor(undefined)}>Newest posts</button>}
@@ -55,7 +57,7 @@ function Post({ post, page, incident, reload }: { post: StatusPost; page?: Statu
           {state !== "over" && state !== "cancelled" && <button type="button" class="button small" onClick={() => setForm("update")}>Add an update</button>}
           {state === "planned" && <button type="button" class="button small" onClick={() => setForm("cancellation")}>Cancel the work</button>}
           <button type="button" class="button small" onClick={() => setForm("correction")}>Edit</button>
-          <Action class="button small" sure={`Delete ${post.title}?`} act={async () => { await api.DELETE("/status-posts/{id}", byId(post.id)); reload(); }}>Delete</Action>
+          <Action class="button small" sure={`Delete ${post.title}?${state === "planned" ? " Subscribers are not notified. To notify them, cancel the work instead." : ""}`} act={async () => { await api.DELETE("/status-posts/{id}", byId(post.id)); reload(); }}>Delete</Action>
         </span>
       )}
       {form && (

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { api, byId } from "../api/client";
 import { type NewReportSchedule, type ReportSchedule, calendarUnitValues } from "../api/types";
+import { mailAddresses } from "../choices";
 import { useDraft } from "../parts/draft";
 import { Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField, TextField } from "../parts/inputs";
@@ -22,7 +23,7 @@ export function ScheduleForm({ stored, close }: { stored?: ReportSchedule; close
     public: stored?.public ?? false,
   }));
   const send = async (): Promise<void> => {
-    const body: NewReportSchedule = { ...draft, ...optionalTexts(draft), to: draft.to.split(/[,;]/).map((one) => one.trim()).filter(Boolean) };
+    const body: NewReportSchedule = { ...draft, ...optionalTexts(draft), to: mailAddresses(draft.to) };
     await (stored ? api.PUT("/report-schedules/{id}", { ...byId(stored.id, revision), body }) : api.POST("/report-schedules", { body }));
     close();
   };
