@@ -3,6 +3,7 @@
 use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_store::history::{self, Span};
 use hyperverge_control_store::{Store, incidents};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
@@ -68,6 +69,26 @@ async fn each_step_is_taken_once_and_hears_the_end() {
             asked.after(0).await,
             ["hook", "lead", "boss"].map(|to| format!("{to} resolved shop"))
         );
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn backtest_counts_an_escalated_outage_as_notified_once() {
+    on_both(async |store| {
+        let mut asked = escalating(store).await;
+        let shop = asked.failing("shop", json!({})).await;
+        for minutes in [0, 10, 10] {
+            assert!(!asked.after(minutes * MINUTE).await.is_empty());
+        }
+        asked.scene.see(&[shop], &[]).await;
+        asked.after(0).await;
+        let mut tx = asked.scene.begin().await;
+        let (organisation_id, until) = (asked.scene.organisation(), tx.now().await.unwrap());
+        let span = Span { organisation_id, monitor_id: shop, from: 0, until };
+        let [outage] = history::outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
+        let pages: Vec<_> = outage.pages.iter().map(|it| (it.kind, it.regions.len())).collect();
+        assert_eq!(pages, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
     })
     .await;
 }

@@ -7,6 +7,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::backtest::{Outage, Page};
 use hyperverge_control_core::correlation::{FAILURE_RATE, RegionState, Verdict};
 use hyperverge_control_core::incident::Input;
+use hyperverge_control_core::notification::NoticeKind;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -124,37 +125,34 @@ async fn outage(
 }
 
 /// The notifications, each once, however many people got it. Includes those of the group's lead,
-/// and leaves out those of low priority, unless they are about a failure rate.
+/// and leaves out reminders, and those of low priority that are not about a failure rate.
 fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<Page> {
     let mut pages: Vec<(Key, Page)> = Vec::new();
     let within = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.at);
     let counts = |sent: &&IncidentDelivery| {
-        !sent.quiet || sent.delivery.notice.cause.as_deref() == Some(FAILURE_RATE)
+        let notice = &sent.delivery.notice;
+        notice.kind != NoticeKind::Reminder
+            && (!sent.quiet || notice.cause.as_deref() == Some(FAILURE_RATE))
     };
     for sent in deliveries.iter().filter(within).filter(counts) {
         let notice = &sent.delivery.notice;
+        // A notification has an event of its own, so it reports the last decision before that.
+        let is_before = |event: &Event| match sent.through {
+            None => event.number <= notice.event_number,
+            Some(_) => event.at <= sent.at,
+        };
+        let place = events.iter().rposition(is_before).unwrap_or(0);
+        let Some(event) = events.get(place) else { continue };
         let key = match sent.through {
-            None => Key::Event(notice.event_number),
-            // A group that widens says nothing new about its members.
-            Some(_) if tells_the_beginning(notice) => Key::Began,
-            Some(_) => Key::Ended,
+            _ if !tells_the_beginning(notice) => Key::Ended,
+            None if notice.kind == NoticeKind::Widened => Key::Widened(event.number),
+            // Later channels and a group that widens repeat what people know.
+            _ => Key::Began { is_quiet: sent.quiet },
         };
         if pages.iter().any(|(other, _)| *other == key) {
             continue;
         }
-        let number = match sent.through {
-            None => Some(notice.event_number),
-            Some(_) => events.iter().rfind(|event| event.at <= sent.at).map(|last| last.number),
-        };
-        let Some(place) = events.iter().position(|event| Some(event.number) == number) else {
-            continue;
-        };
-        let event = &events[place];
-        // A group's notification has no decision of its own, so use the last one before it.
-        let vote = match sent.through {
-            None => input(event),
-            Some(_) => events[..=place].iter().rev().find_map(input),
-        };
+        let vote = events[..=place].iter().rev().find_map(input);
         let page = Page {
             at: sent.at,
             kind: notice.kind,
@@ -170,10 +168,12 @@ fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<P
 /// What counts as one notification, however many people get it.
 #[derive(PartialEq, Eq)]
 enum Key {
-    Event(i64),
-    /// The beginning of its group.
-    Began,
-    /// The end of its group.
+    /// A failure rate can begin as a warning, and again as an outage.
+    Began {
+        is_quiet: bool,
+    },
+    /// With the number of the decision.
+    Widened(i64),
     Ended,
 }
 
