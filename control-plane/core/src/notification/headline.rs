@@ -34,8 +34,9 @@ pub(super) fn described<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> 
 }
 
 /// The title, and the first members that fail: `35 monitors on the host edge: cart, login, shop and 32 more`.
+/// It names only members whose end the channel will get.
 fn group_topic(group: &NoticeGroup) -> String {
-    let failing = group.details.iter().filter(|member| member.resolved_at_ms.is_none());
+    let failing = group.details.iter().filter(|it| it.resolved_at_ms.is_none() && !it.is_context);
     let mut names: Vec<&String> = failing.map(|member| &member.name).collect();
     let (title, count) = (clean(&group.title), group.failing_count.unwrap_or(0));
     // The title of a parent's group has the name that matters.

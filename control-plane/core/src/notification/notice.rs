@@ -296,6 +296,9 @@ pub struct NoticeMember {
     pub is_stopped: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<NoticeEnd>,
+    /// The channel has no alert for it, so the channel's end does not wait for it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_context: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -2,7 +2,7 @@
 
 use super::markdown::{head, inline, row};
 use super::{Event, Record};
-use crate::correlation::RegionState;
+use crate::correlation::{RegionState, Scope};
 use crate::notification::phrase;
 use crate::time_text::{elapsed, utc};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +19,13 @@ pub(super) fn worst(verdict: &str, scope: &str) -> String {
         "down" | "degraded" => format!("{verdict} {place}"),
         _ => format!("in trouble {place}"),
     }
+}
+
+/// The same for the widest scope in which it was down. An open incident has only its newest one.
+pub(super) fn widest_outage(events: &[Event]) -> Option<String> {
+    let down = events.iter().filter(|event| event.verdict == "down");
+    let widest = down.max_by_key(|event| event.scope.parse::<Scope>().ok())?;
+    Some(worst(&widest.verdict, &widest.scope))
 }
 
 pub(super) fn section(record: &Record, now: i64) -> String {

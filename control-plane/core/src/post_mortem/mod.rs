@@ -33,6 +33,8 @@ pub struct Record {
     pub started_at: i64,
     pub opened_at: i64,
     pub resolved_at: Option<i64>,
+    /// The monitor is up, and the incident stays open because it flaps.
+    pub is_settling: bool,
     /// When, and by whom.
     pub acknowledged: Option<(i64, String)>,
     pub events: Vec<Event>,
@@ -129,11 +131,18 @@ fn paragraph(record: &Record, now: i64) -> String {
     let target = record.target.as_ref().map(|t| format!(" ({})", inline(t))).unwrap_or_default();
     let what = impact::worst(&record.verdict, &record.scope);
     let lasted = elapsed(record.resolved_at.unwrap_or(now) - record.started_at);
+    let worst = impact::widest_outage(&record.events).unwrap_or_else(|| what.clone());
     let mut text = match record.resolved_at {
         Some(at) => format!(
             "{subject}{target} was {what} for {lasted}, from {} to {}.",
             utc(record.started_at),
             utc(at)
+        ),
+        None if record.is_settling || worst != what => format!(
+            "{subject}{target} was {worst} at its worst, and is {}. \
+             The incident began at {}, and has been open for {lasted}.",
+            if record.is_settling { "up again, but flapping" } else { &what },
+            utc(record.started_at)
         ),
         None => format!(
             "{subject}{target} has been {what} since {}, for {lasted} so far.",

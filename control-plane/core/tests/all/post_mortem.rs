@@ -61,6 +61,7 @@ fn record(text: &str) -> Record {
         started_at: BEGAN,
         opened_at: BEGAN + 12_000,
         resolved_at: Some(BEGAN + 725_000),
+        is_settling: false,
         acknowledged: Some((BEGAN + 90_000, text.into())),
         events: vec![
             event(1, BEGAN + 12_000, "opened", "local", vec![region("eu", Down, BEGAN, text)]),

@@ -74,6 +74,54 @@ async fn headline_has_the_count_and_names_of_its_moment() {
 }
 
 #[tokio::test]
+async fn headline_names_only_members_whose_end_the_channel_gets() {
+    on_both(async |store| {
+        let mut asked = crate::follow_ups::escalating(store).await;
+        asked.failing("cart", json!({})).await;
+        asked.failing("shop", json!({})).await;
+        asked.after(0).await;
+        let lead = asked.scene.incident("cart").await.id;
+        asked.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
+        let search = asked.failing("search", json!({})).await;
+        assert_eq!(asked.after(MINUTE).await.len(), 1);
+        let title = "[DOWN] 3 monitors on the host edge.example";
+        assert_eq!(asked.last_message().await.headline, format!("{title}: search, cart, shop"));
+        assert_eq!(asked.after(10 * MINUTE).await, ["lead opened search"]);
+        assert_eq!(asked.last_message().await.headline, format!("{title}: search and 2 more"));
+        asked.scene.see(&[search], &[]).await;
+        asked.after(0).await;
+        assert_eq!(asked.after(2 * MINUTE).await, ["lead resolved search"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn flapping_member_that_is_up_is_not_called_down() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let cart = asked.failing("cart", json!({})).await;
+        let shop = asked.failing("shop", json!({ "policy": { "flap": { "changes": 2 } } })).await;
+        asked.after(0).await;
+        asked.scene.see(&[shop], &[0]).await;
+        asked.scene.see(&[cart, shop], &[]).await;
+        assert_eq!(asked.after(MINUTE).await, NOTHING);
+        let summary = &asked.get("groups").await["items"][0]["summary"];
+        assert_eq!(summary, "2 monitors on the host edge.example were down; 1 is flapping");
+        let id = asked.scene.incident("shop").await.id;
+        let text = asked.call(&format!("GET incidents/{id}/post-mortem"), 200).await;
+        let worst =
+            "was down in every region with data at its worst, and is up again, but flapping";
+        assert!(text.contains(worst), "{text}");
+
+        asked.scene.see(&[shop], &[0, 1, 2]).await;
+        asked.after(MINUTE).await;
+        let summary = &asked.get("groups").await["items"][0]["summary"];
+        assert_eq!(summary, "1 of 2 monitors on the host edge.example are down");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn member_that_recovers_before_its_message_is_named() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;

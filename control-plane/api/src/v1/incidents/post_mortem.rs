@@ -60,6 +60,7 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
         None => None,
     };
     let evidence = super::evidence::view(tx, organisation, &incident).await?.comparison();
+    let flapping = super::flapping::of(tx, organisation, std::slice::from_ref(&incident)).await?;
     Ok(Record {
         id: id.to_string(),
         subject: (incident.subject_kind.to_string(), incident.subject_name),
@@ -73,6 +74,7 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
+        is_settling: flapping.get(&id).is_some_and(|it| it.resolves_at.is_some()),
         acknowledged: incident.acknowledged_at.map(|at| {
             let by = incident.acknowledged_by.map(|id| people.name(id));
             (at, incident.acknowledged_as.clone().or(by).unwrap_or_default())

@@ -173,7 +173,7 @@ impl<'a> Comparison<'a> {
         }
         for (id, members) in &self.by_group {
             let Some(group) = self.snapshot.groups.get(id) else { continue };
-            let summary = wording::summary(group, members);
+            let summary = self.summary(group, members);
             let paged = group.paged || self.described.contains(id);
             if (&summary, paged) != (&group.summary, group.paged) {
                 self.changes.groups.push(StoredGroup { summary, paged, ..group.clone() });

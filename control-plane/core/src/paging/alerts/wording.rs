@@ -1,7 +1,7 @@
 //! Makes a message from the present state of an alert's members.
 
-use super::Comparison;
 use super::difference::{Alert, Member};
+use super::{Comparison, HeldMember};
 use crate::correlation::Verdict;
 use crate::incident::Incident;
 use crate::notification::limits::NOTICE_MEMBERS;
@@ -41,9 +41,38 @@ impl<'a> Comparison<'a> {
         let described = newest(all);
         let new = alert.members.iter().filter(|member| member.is_new() && !is_first && !is_end);
         let news = new.map(|member| member.incident.id).collect();
-        notice.group = (described.len() > 1)
-            .then(|| NoticeGroup { started_at_ms, ..describe(group, described, &news, is_end) });
+        notice.group = (described.len() > 1).then(|| {
+            let context = if is_end { BTreeSet::new() } else { self.context(alert, &described) };
+            NoticeGroup { started_at_ms, ..describe(group, described, (&news, &context), is_end) }
+        });
         notice
+    }
+
+    /// The failing members that are in no alert of the channel.
+    fn context(&self, alert: &Alert<'a>, members: &[&Incident]) -> BTreeSet<Uuid> {
+        let is_own =
+            |row: &&HeldMember| row.key.channel_id == alert.key.channel_id && !row.is_ended;
+        let held = self.snapshot.held.iter().filter(is_own).map(|row| row.incident_id);
+        let own: BTreeSet<Uuid> =
+            held.chain(alert.members.iter().map(|it| it.incident.id)).collect();
+        let failing = members.iter().filter(|it| it.resolved_at.is_none());
+        let named = failing.filter(|it| alert.group.is_some_and(|group| !is_listed(group, it)));
+        named.map(|it| it.id).filter(|id| !own.contains(id)).collect()
+    }
+
+    /// The sentence about a group with these incidents. A flapping monitor that is up does not fail.
+    pub(super) fn summary(&self, group: &StoredGroup, incidents: &[&Incident]) -> String {
+        let all = newest(incidents.to_vec());
+        let is_up = |it: &Incident| {
+            self.snapshot.paging.monitor(it).is_some_and(|monitor| monitor.verdict == Verdict::Up)
+        };
+        let settles = |it: &Incident| is_open(it) && it.flaps && is_up(it);
+        let (_, summary) = words(group, &all, |it| is_open(it) && !settles(it));
+        match all.iter().filter(|it| settles(it)).count() {
+            0 => summary,
+            1 => format!("{summary}; 1 is flapping"),
+            count => format!("{summary}; {count} are flapping"),
+        }
     }
 }
 
@@ -67,9 +96,8 @@ fn newest(mut incidents: Vec<&Incident>) -> Vec<&Incident> {
     by_subject.into_values().collect()
 }
 
-/// The sentence about a group with these incidents.
-pub(super) fn summary(group: &StoredGroup, incidents: &[&Incident]) -> String {
-    words(group, &newest(incidents.to_vec())).1
+fn is_open(incident: &Incident) -> bool {
+    incident.resolved_at.is_none()
 }
 
 /// Incidents that depend on a member, and are not announced themselves.
@@ -78,19 +106,23 @@ fn is_listed(group: &StoredGroup, incident: &Incident) -> bool {
 }
 
 /// The title and the summary. Both count what fails now, or everything if all is over.
-fn words(group: &StoredGroup, all: &[&Incident]) -> (String, String) {
-    let (cause, fails) = (&group.cause, |it: &&&Incident| it.resolved_at.is_none());
+fn words(
+    group: &StoredGroup,
+    all: &[&Incident],
+    is_failing: impl Fn(&Incident) -> bool,
+) -> (String, String) {
+    let (cause, fails) = (&group.cause, |it: &&&Incident| is_failing(it));
     let is_parent =
         |it: &&&Incident| cause.kind == CauseKind::Parent && it.subject_name == cause.value;
     if let Some(parent) = all.iter().find(is_parent) {
         let (name, failing) = (&parent.subject_name, all.iter().filter(fails).count());
-        return match (parent.resolved_at, failing) {
-            (None, 1) => (name.clone(), format!("{name} is down")),
-            (None, _) => (
+        return match (is_failing(parent), failing) {
+            (true, 1) => (name.clone(), format!("{name} is down")),
+            (true, _) => (
                 format!("{name} and {}", dependants(failing - 1)),
                 cause.with_dependants(failing - 1),
             ),
-            (Some(_), _) => {
+            (false, _) => {
                 let others = dependants(all.len() - 1);
                 (format!("{name} and {others}"), format!("{name} was down, and with it {others}"))
             }
@@ -114,14 +146,15 @@ fn words(group: &StoredGroup, all: &[&Incident]) -> (String, String) {
 fn describe(
     group: &StoredGroup,
     mut all: Vec<&Incident>,
-    news: &BTreeSet<Uuid>,
+    (news, context): (&BTreeSet<Uuid>, &BTreeSet<Uuid>),
     is_end: bool,
 ) -> NoticeGroup {
-    let (title, summary) = words(group, &all);
+    let (title, summary) = words(group, &all, is_open);
     // A long list is cut, so what is new and what fails comes first.
     let is_cut = all.len() > NOTICE_MEMBERS;
     all.sort_by_key(|it| {
-        (is_cut.then(|| (!news.contains(&it.id), it.resolved_at.is_some())), it.started_at, it.id)
+        let rank = (!news.contains(&it.id), it.resolved_at.is_some(), context.contains(&it.id));
+        (is_cut.then_some(rank), it.started_at, it.id)
     });
     let members = || all.iter().filter(|it| !is_listed(group, it));
     let mut new: Vec<_> = all.iter().filter(|it| news.contains(&it.id)).collect();
@@ -133,7 +166,7 @@ fn describe(
         summary,
         members: all.iter().take(NOTICE_MEMBERS).map(|it| it.subject_name.clone()).collect(),
         count: all.len(),
-        details: all.iter().take(NOTICE_MEMBERS).map(|it| detail(it)).collect(),
+        details: all.iter().take(NOTICE_MEMBERS).map(|it| detail(it, context)).collect(),
         news: new.iter().take(NEWS_NAMED).map(|it| it.subject_name.clone()).collect(),
         news_count: new.len(),
         failing_count: Some(all.iter().filter(|it| it.resolved_at.is_none()).count()),
@@ -149,7 +182,7 @@ fn describe(
     }
 }
 
-fn detail(incident: &Incident) -> NoticeMember {
+fn detail(incident: &Incident, context: &BTreeSet<Uuid>) -> NoticeMember {
     NoticeMember {
         name: incident.subject_name.clone(),
         seen: incident.seen(),
@@ -157,5 +190,6 @@ fn detail(incident: &Incident) -> NoticeMember {
         resolved_at_ms: incident.ended_at(),
         is_stopped: incident.details.end.is_some_and(EndFacts::is_stopped),
         end: incident.details.end.map(Into::into),
+        is_context: context.contains(&incident.id),
     }
 }
