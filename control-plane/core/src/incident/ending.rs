@@ -2,7 +2,7 @@
 
 use super::life_cycle::failing_regions;
 use super::severity::with_cause;
-use super::{Change, Closing, Condition, Details, Finding, Input, Open, follow, sentence, slow};
+use super::{Change, Closing, Condition, Details, Finding, Input, Open, follow, sentence};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
 use crate::recovery::{End, Ending, FailedRegion, Proof};
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,7 +104,9 @@ pub fn recovered_at(input: &Input, now: i64) -> i64 {
     // After flapping, the target is up since its resolution was first delayed.
     let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
     let is_seen = open.unseen(&input.evaluation).is_empty();
-    let recovered = slow::ended_at(open, &input.evaluation).or(input.evaluation.since);
+    let is_local = Finding::stored(open.verdict, open.scope) == Finding::Local && !open.is_outage();
+    let last_region = last_recovery(open, &input.evaluation).filter(|_| is_local);
+    let recovered = last_region.or(input.evaluation.since);
     let seen = over_before(open, &input.evaluation).or(settled).or(recovered);
     let since = input.recovered_at.or(seen.filter(|_| is_seen));
     since.filter(|since| (open.started_at + 1..=now).contains(since)).unwrap_or(now)
@@ -113,11 +115,16 @@ pub fn recovered_at(input: &Input, now: i64) -> i64 {
 /// When a failure below the quorum ended, if that was long before its incident opened. After an
 /// absence, each region delivers its old results in turn. That is no flapping.
 pub(super) fn over_before(open: &Open, evaluation: &Evaluation) -> Option<i64> {
+    let is_quiet = !open.is_alerting() && !open.flaps && open.widest_down.is_none();
+    let ended_at = last_recovery(open, evaluation);
+    ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - at > LATE_MS)
+}
+
+/// When the last of the regions recovered that failed or were slow.
+fn last_recovery(open: &Open, evaluation: &Evaluation) -> Option<i64> {
     let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
     let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
-    let is_quiet = !open.is_alerting() && !open.flaps && open.widest_down.is_none();
-    let ended_at = recovered.filter_map(|region| region.since).max();
-    ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - at > LATE_MS)
+    recovered.filter_map(|region| region.since).max()
 }
 
 /// Resolves the incident of the monitor `name`, because it is deleted, disabled or restored.

@@ -137,6 +137,7 @@ fn too_many(input: &Input, open: &Open, now: i64) -> String {
 /// The turns to store after this change.
 fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
     let turned = |is_outage| flap::turned(&input.turns, flap::Turn { at: now, is_outage });
+    let has_just_turned = input.turns.last().is_some_and(|turn| turn.at == now);
     match (&input.open, change.kind()) {
         (Some(open), EventKind::Resolved) if is_no_turn(input, open, now) => {
             input.turns.iter().copied().filter(|turn| turn.at < open.opened_at).collect()
@@ -149,6 +150,8 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
             flap::Turn { at: now, is_outage: false },
         ),
         (Some(open), _) if open.is_announced() && returns(open, &input.evaluation) => turned(true),
+        // What remains of an outage opens as that ends. The failure goes on, so this is no turn.
+        (None, _) if change.verdict == Verdict::Up && has_just_turned => input.turns.clone(),
         // To reach the quorum is a turn, also for an open incident. A further low-priority
         // notification of an open incident is no turn.
         (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {

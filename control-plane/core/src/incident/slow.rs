@@ -20,12 +20,6 @@ pub(super) fn since(evaluation: &Evaluation) -> Option<i64> {
     evaluation.of(RegionState::Degraded).filter_map(|region| region.since).min()
 }
 
-/// When the last slow region of such an incident recovered.
-pub(super) fn ended_at(open: &Open, evaluation: &Evaluation) -> Option<i64> {
-    let recovered = evaluation.of(RegionState::Up).filter(|region| was_slow(open, region));
-    recovered.filter_map(|region| region.since).max().filter(|_| is_about_slowness(open))
-}
-
 fn is_about_slowness(open: &Open) -> bool {
     Finding::stored(open.verdict, open.scope) == Finding::Local
         && !open.is_outage()

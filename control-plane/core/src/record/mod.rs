@@ -12,12 +12,14 @@
 //! | `rates.rs` | when a failure rate replaces them |
 //! | `sweep.rs` | verdicts |
 //! | `outages.rs` | where outages begin and end |
+//! | `failures.rs` | where incidents below the quorum end |
 //! | `rewrite.rs` | which stored verdicts change |
 //! | `repair.rs` | which incidents are missing or have another span |
 //!
 //! [`StreakCounter`]: crate::correlation::StreakCounter
 //! [`evaluate_votes`]: crate::correlation::evaluate_votes
 
+mod failures;
 mod outages;
 mod rates;
 mod region;
@@ -32,6 +34,7 @@ use crate::recovery::End;
 use crate::uptime::VerdictChange;
 use std::ops::Range;
 
+pub use failures::{RegionFailure, earlier_ends};
 pub use rates::may_have_rate;
 pub use repair::{KnownIncident, Repair, repairs};
 pub use rewrite::{Correction, Rewrite, rewrite};
@@ -44,6 +47,8 @@ pub struct Record {
     pub changes: Vec<VerdictChange>,
     /// The outages that touch the range, in order.
     pub outages: Vec<Outage>,
+    /// The failures of regions that touch the range, in order.
+    pub failures: Vec<RegionFailure>,
 }
 
 /// The time from the first failed check that completes the quorum to the first good check that ends

@@ -18,6 +18,8 @@ pub struct KnownIncident {
     pub flaps: bool,
     /// It is about a failure rate, and has the span of that.
     pub is_rate: bool,
+    /// The monitor was up throughout, and only single regions failed or were slow.
+    pub is_local: bool,
 }
 
 /// A change that makes the incidents agree with the record.
@@ -48,7 +50,6 @@ pub fn repairs<'a>(
         let (earlier, own) = own.split_at(notified_outage(incident, &own, window, cause));
         repairs.extend(of_incident(incident, own, window, cause));
         repairs.extend(earlier.iter().copied().map(Repair::Missing));
-        repairs.extend(end_of_one_region(incident, outages).filter(|_| is_late));
     }
     let is_missing = |(outage, owner): &(&Outage, &Option<Uuid>)| {
         // The incident below the quorum already reports a brief overlap of its regions.
@@ -61,20 +62,6 @@ pub fn repairs<'a>(
     let missing = outages.iter().zip(&owners).filter(is_missing);
     repairs.extend(missing.map(|(outage, _)| Repair::Missing(outage)));
     repairs
-}
-
-/// A region delivers its newest results before its backlog. So its share of a late outage can become
-/// an incident below the quorum that lasts until the delivery.
-fn end_of_one_region(incident: &KnownIncident, outages: &[Outage]) -> Option<Repair<'static>> {
-    let is_over = incident.last_down_at.is_none() && !incident.flaps;
-    let ended_at = incident.ended_at.filter(|_| is_over)?;
-    let all_up_at = outages.iter().find(|outage| overlap(incident, outage))?.all_up_at?;
-    let recovered_at = Some(all_up_at);
-    (all_up_at < ended_at).then_some(Repair::Span {
-        incident_id: incident.id,
-        started_at: None,
-        recovered_at,
-    })
 }
 
 /// The position in `own` of the outage that people were notified of. A notification may wait
@@ -146,7 +133,7 @@ fn owner(
     incidents.iter().filter(reports).max_by_key(|one| (one.started_at, one.id)).map(|one| one.id)
 }
 
-fn overlap(incident: &KnownIncident, outage: &Outage) -> bool {
+pub(super) fn overlap(incident: &KnownIncident, outage: &Outage) -> bool {
     outage.ended_at.is_none_or(|end| incident.started_at <= end)
         && incident.ended_at.is_none_or(|end| outage.started_at <= end)
 }

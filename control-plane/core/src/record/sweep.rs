@@ -1,5 +1,6 @@
 //! Goes through the states of all regions, and computes the verdicts.
 
+use super::failures::FailureFinder;
 use super::outages::OutageFinder;
 use super::rates::Rates;
 use super::region::{States, past};
@@ -23,6 +24,7 @@ pub(super) fn sweep(
     moments.extend(rates.moments());
     moments.extend(stored.iter().map(|(since, _)| *since).chain([window.read.start]));
     let (mut changes, mut finder) = (Vec::new(), OutageFinder::new(states));
+    let mut regions = FailureFinder::default();
     for at in moments.range(window.read.clone()).copied() {
         let revision = history.in_force(at).filter(|revision| revision.spec.enabled);
         let spec = revision.map(|revision| &revision.spec);
@@ -36,6 +38,9 @@ pub(super) fn sweep(
         };
         changes.push((at, verdict));
         if at < window.range.end {
+            if let Some(seen) = &evaluation {
+                regions.follow(seen, at);
+            }
             finder.follow(checked.zip(evaluation), at);
         }
     }
@@ -48,7 +53,9 @@ pub(super) fn sweep(
     {
         first.started_at = first.started_at.min(since);
     }
-    Record { changes: within(&changes, &window.range), outages }
+    let mut failures = regions.failures;
+    failures.retain(|failure| failure.ended_at.is_none_or(|at| at > start));
+    Record { changes: within(&changes, &window.range), outages, failures }
 }
 
 /// Whether the regions were healthy, but did not agree.

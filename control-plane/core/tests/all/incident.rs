@@ -180,6 +180,40 @@ fn repeated_quorum_notifies_as_often_as_flapping_allows() {
 }
 
 #[test]
+fn rest_of_an_unconfirmed_outage_does_not_flap() {
+    let mut life = Life::default();
+    life.see(&[D, O], 2_000);
+    let mut step = |states: &[RegionState], now| {
+        let input = Input {
+            flap: FLAP,
+            turns: life.turns.clone(),
+            unknown_since: Some(MINUTE),
+            recheck_ms: Some(17_000),
+            ..input(life.open.clone(), vote(states))
+        };
+        let planned = plan(&input, now);
+        let change = planned.change.unwrap();
+        (life.open, life.turns) = (apply(life.open.as_ref(), &change, now), planned.turns);
+        change.kind()
+    };
+    assert_eq!(step(&[D, U], 3 * MINUTE), EventKind::Widened);
+    assert_eq!(step(&[D, O], 4 * MINUTE), EventKind::Resolved);
+    assert_eq!(step(&[D, O], 4 * MINUTE), EventKind::Opened);
+    assert_eq!(step(&[O, O], 5 * MINUTE), EventKind::Resolved);
+}
+
+#[test]
+fn failure_of_one_region_ends_with_its_first_good_check() {
+    let mut life = Life::default();
+    life.see(&[D, O, O], 2_000);
+    let mut regions = vote(&[O, O, O]).regions;
+    regions[0].since = Some(41_000);
+    let ended = plan(&input(life.open, evaluate(regions, Quorum::Majority)), 71_000);
+    let summary = ended.change.unwrap().summary;
+    assert!(summary.starts_with("shop is up again after 40s"), "{summary}");
+}
+
+#[test]
 fn it_began_with_the_quorum_and_not_with_the_first_region() {
     let at = |times: [Option<i64>; 3]| {
         let mut regions = vote(&times.map(|time| if time.is_some() { D } else { O })).regions;

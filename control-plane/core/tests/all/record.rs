@@ -10,7 +10,7 @@ use hyperverge_control_core::history::{
     Revision, Revocation, Through,
 };
 use hyperverge_control_core::record::{
-    Cause, KnownIncident, Mark, Record, Repair, Window, record, repairs, rewrite,
+    Cause, KnownIncident, Mark, Record, Repair, Window, earlier_ends, record, repairs, rewrite,
 };
 use hyperverge_control_core::uptime::{TimeSpent, Timeline, VerdictChange};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -208,6 +208,7 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
         notified_at: None,
         flaps: false,
         is_rate: false,
+        is_local: false,
     }];
     let span = |end: i64| Repair::Span {
         incident_id: id,
@@ -233,6 +234,7 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
         notified_at: None,
         flaps: false,
         is_rate: false,
+        is_local: false,
     };
     let span = Repair::Span { incident_id: id, started_at: Some(started_at), recovered_at: None };
     let outages = whole(history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
@@ -265,6 +267,7 @@ fn incident_belongs_to_the_outage_in_which_people_were_notified() {
         notified_at: Some(12 * SECOND),
         flaps: false,
         is_rate: false,
+        is_local: false,
     };
     let outages = whole(history(&["..xxxx....xxx......."], &[]), 20).outages;
     let (started_at, recovered_at) = (Some(10 * SECOND), Some(13 * SECOND));
@@ -291,6 +294,7 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
         notified_at: None,
         flaps: false,
         is_rate: false,
+        is_local: false,
     }];
     let mut history = history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
     let outages = whole(history.clone(), 10).outages;
@@ -298,7 +302,9 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     assert_eq!(repaired, [Repair::Missing(&outages[0])]);
     let until_delivery = [KnownIncident { ended_at: Some(60 * SECOND), ..local[0].clone() }];
     let cut = Repair::Span { incident_id: id, started_at: None, recovered_at: Some(8 * SECOND) };
-    assert_eq!(repairs(&outages, &until_delivery, &window(10), Cause::Late)[0], cut);
+    let failures = whole(history.clone(), 10).failures;
+    let ends = earlier_ends((&failures, &outages), &until_delivery, &window(10), Cause::Late);
+    assert_eq!(ends, [cut]);
 
     for arrival in history.arrivals.iter_mut().filter(|one| one.region_id == Uuid::from_u128(1)) {
         let SlotReport::Check(check) = &mut arrival.step else { panic!("a check") };
@@ -307,6 +313,33 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let outages = whole(history, 10).outages;
     assert_eq!((outages[0].started_at, outages[0].ended_at), (5_500, Some(7_000)));
     assert_eq!(repairs(&outages, &local, &window(10), Cause::Change), []);
+}
+
+#[test]
+fn local_incident_ends_when_its_failing_regions_are_up() {
+    let end = |regions: &[&str], is_local| {
+        let Record { failures, outages, .. } = whole(history(regions, &[]), 20);
+        let live = KnownIncident {
+            id: Uuid::from_u128(7),
+            started_at: 2 * SECOND,
+            ended_at: Some(18 * SECOND),
+            last_down_at: None,
+            notified_at: None,
+            flaps: false,
+            is_rate: false,
+            is_local,
+        };
+        match earlier_ends((&failures, &outages), &[live], &window(20), Cause::Change)[..] {
+            [Repair::Span { recovered_at, .. }] => recovered_at.map(|at| at / SECOND),
+            _ => None,
+        }
+    };
+    let (once, well) = ("..xxxx..............", "....................");
+    assert_eq!(end(&[once, "..              ...."], true), Some(6), "the other one was offline");
+    assert_eq!(end(&["..xxxx...xxx........", well], true), Some(12));
+    assert_eq!(end(&["..xxxx...xxxxxxxxxxx", well], true), None);
+    assert_eq!(end(&["..xxxx              ", well], true), None, "no data is no recovery");
+    assert_eq!(end(&[once, well], false), None, "it is about something else");
 }
 
 #[test]
@@ -346,6 +379,7 @@ fn outage_at_the_end_of_a_window_takes_no_later_incident() {
         notified_at: None,
         flaps: false,
         is_rate: false,
+        is_local: false,
     };
     assert_eq!(repairs(&outages, &[later], &window(6), Cause::Change), []);
 }

@@ -25,7 +25,9 @@ pub(super) async fn apply(
     let (mut outages, mut records) = (Vec::new(), Vec::new());
     for (claimed, step) in steps {
         let (Step::Computed(computed) | Step::Preview(computed)) = step else { continue };
-        outages.extend(computed.outages.first().map(|first| claimed.span(first.started_at..now)));
+        let outage = computed.outages.first().map(|first| first.started_at);
+        let failure = computed.failures.iter().find_map(|failure| failure.ended_at);
+        outages.extend(outage.into_iter().chain(failure).min().map(|at| claimed.span(at..now)));
         if matches!(step, Step::Computed(_)) && valid.contains(&claimed.monitor_id) {
             records.push((claimed.span(computed.written.clone()), &computed.rewrite));
         }

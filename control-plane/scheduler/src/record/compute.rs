@@ -3,7 +3,7 @@
 use super::parts::{Part, choose};
 use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::record::{
-    Cause, Outage, Record, Rewrite, Window, may_have_rate, record, rewrite,
+    Cause, Outage, Record, RegionFailure, Rewrite, Window, may_have_rate, record, rewrite,
 };
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, Claimed};
@@ -36,6 +36,7 @@ pub(super) struct Computed {
     pub(super) written: Range<i64>,
     pub(super) rewrite: Rewrite,
     pub(super) outages: Vec<Outage>,
+    pub(super) failures: Vec<RegionFailure>,
     pub(super) newest: Revision,
 }
 
@@ -77,10 +78,11 @@ fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Pa
     let Some(newest) = history.revisions.last().cloned() else { return Step::Empty };
     let mut window = narrow.unwrap_or_else(|| written.clone());
     window.range.end = written.range.end.max(window.range.start + 1);
-    let Record { changes, mut outages } = record(history, &stored, &written);
+    let Record { changes, mut outages, failures } = record(history, &stored, &written);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
     let rewrite = rewrite(&stored, &changes, &written.range);
-    let computed = Box::new(Computed { window, written: written.range, rewrite, outages, newest });
+    let computed =
+        Box::new(Computed { window, written: written.range, rewrite, outages, failures, newest });
     if is_preview { Step::Preview(computed) } else { Step::Computed(computed) }
 }
 

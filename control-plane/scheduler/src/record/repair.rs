@@ -6,7 +6,9 @@ use hyperverge_control_core::incident::{
     Change, CorrectedSpan, Delay, Ending, FoundOutage, Incident, Track, corrected, ended_late,
     found_late, opened_late,
 };
-use hyperverge_control_core::record::{Cause, KnownIncident, Outage, Repair, repairs};
+use hyperverge_control_core::record::{
+    Cause, KnownIncident, Outage, Repair, earlier_ends, repairs,
+};
 use hyperverge_control_core::recovery::End;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -28,14 +30,21 @@ pub(super) struct Repairer<'a> {
     pub(super) summary: &'a mut EvaluationSummary,
 }
 
-impl Repairer<'_> {
+impl<'a> Repairer<'a> {
+    fn planned(&self, known: &[KnownIncident]) -> Vec<Repair<'a>> {
+        let (Computed { window, outages, failures, .. }, cause) =
+            (self.computed, self.claimed.mark.cause);
+        let mut planned: Vec<Repair<'a>> = earlier_ends((failures, outages), known, window, cause);
+        planned.extend(repairs(outages, known, window, cause));
+        planned
+    }
+
     pub(super) async fn repair(
         mut self,
         tx: &mut Tx,
         known: &[KnownIncident],
     ) -> Result<(), StoreError> {
-        let Computed { window, outages, .. } = self.computed;
-        for repair in repairs(outages, known, window, self.claimed.mark.cause) {
+        for repair in self.planned(known) {
             match repair {
                 Repair::Missing(outage) => self.add(tx, outage).await?,
                 Repair::Split { recovered_at, end, next } => {
@@ -55,8 +64,7 @@ impl Repairer<'_> {
         tx: &mut Tx,
         known: &[KnownIncident],
     ) -> Result<(), StoreError> {
-        let Computed { window, outages, .. } = self.computed;
-        for repair in repairs(outages, known, window, self.claimed.mark.cause) {
+        for repair in self.planned(known) {
             if let Repair::Span { incident_id, started_at, recovered_at } = repair
                 && known.iter().any(|one| one.id == incident_id && one.ended_at.is_some())
             {

@@ -29,7 +29,10 @@ pub async fn known_incidents(
             (SELECT MIN(e.at) FROM incident_events e
                 WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
                     AND e.verdict = 'down' AND e.kind = 'paged'
-                    AND (i.resolved_at IS NULL OR e.at < i.resolved_at)) AS notified_at
+                    AND (i.resolved_at IS NULL OR e.at < i.resolved_at)) AS notified_at,
+            NOT EXISTS (SELECT 1 FROM incident_events e
+                WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
+                    AND e.verdict <> 'up') AS is_local
         FROM listed l CROSS JOIN incidents i
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
             AND i.track <> 'certificate'
@@ -38,7 +41,7 @@ pub async fn known_incidents(
     let values = params![organisation_id, listed_spans(spans), INCIDENTS];
     let read = |row: &Row| {
         Ok(from_row!(row => KnownIncident {
-            get: id, started_at, ended_at, last_down_at, notified_at, flaps;
+            get: id, started_at, ended_at, last_down_at, notified_at, flaps, is_local;
             .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
         }))
     };

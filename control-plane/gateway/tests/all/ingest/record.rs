@@ -247,6 +247,26 @@ async fn regions_that_catch_up_in_turn_do_not_flap() {
 }
 
 #[tokio::test]
+async fn backlog_corrects_the_end_of_a_failure_in_one_region() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 3).await;
+        let (monitor, failure) = (fleet.monitor("shop").await, 15..55);
+        for probe in 1..3 {
+            report(&mut fleet, (probe, monitor), 0..99, &(0..0)).await;
+        }
+        for seconds in [0..30, 90..99, 30..90] {
+            report(&mut fleet, (0, monitor), seconds, &failure).await;
+        }
+        // The fleet's checks end before the present, at which the live verdict resolves.
+        fleet.execute("UPDATE incidents SET recovered_at = started_at + 75000").await;
+        compute(&fleet).await;
+        let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert!(incident.summary.starts_with("shop is up again after 40s;"), "{incident:?}");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn new_failures_do_not_wait_for_the_backlog() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 1).await;

@@ -1,0 +1,70 @@
+//! Finds when single regions fail, and ends the incidents below the quorum with them.
+//!
+//! A region delivers its newest results before its backlog. So the live verdict can let such an
+//! incident last until the delivery.
+
+use super::repair::overlap;
+use super::{Cause, KnownIncident, Outage, Repair, Window};
+use crate::correlation::{Evaluation, RegionState};
+use std::collections::BTreeSet;
+
+/// The time from the first check that fails or is slow in any region, until all these regions are up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RegionFailure {
+    pub started_at: i64,
+    /// `None`: no check has shown its end.
+    pub ended_at: Option<i64>,
+}
+
+/// Follows the evaluations of a monitor in the order of their time.
+#[derive(Default)]
+pub(super) struct FailureFinder {
+    pub(super) failures: Vec<RegionFailure>,
+    /// The regions that have failed and were not up since.
+    failing: BTreeSet<String>,
+}
+
+impl FailureFinder {
+    /// Takes the evaluation from `at` on.
+    pub(super) fn follow(&mut self, seen: &Evaluation, at: i64) {
+        let was_failing = !self.failing.is_empty();
+        let is_kept = |name: &String| seen.regions.iter().any(|it| it.region == *name);
+        self.failing.retain(is_kept);
+        let mut has_recovered = false;
+        for view in &seen.regions {
+            match view.state {
+                RegionState::Down | RegionState::Degraded => {
+                    self.failing.insert(view.region.clone());
+                }
+                RegionState::Up => has_recovered |= self.failing.remove(&view.region),
+                RegionState::Unknown => {}
+            }
+        }
+        if !was_failing && !self.failing.is_empty() {
+            self.failures.push(RegionFailure { started_at: at, ended_at: None });
+        } else if let Some(last) = self.failures.last_mut().filter(|_| has_recovered) {
+            last.ended_at = self.failing.is_empty().then_some(at);
+        }
+    }
+}
+
+/// The earlier ends of the resolved incidents that were never down.
+pub fn earlier_ends(
+    (failures, outages): (&[RegionFailure], &[Outage]),
+    incidents: &[KnownIncident],
+    window: &Window,
+    cause: Cause,
+) -> Vec<Repair<'static>> {
+    let repair = |incident: &KnownIncident| {
+        let is_warning = incident.last_down_at.is_none() && !incident.flaps && !incident.is_rate;
+        let ended_at = incident.ended_at.filter(|_| is_warning)?;
+        let is_seen = cause != Cause::Upgrade && incident.is_local && ended_at <= window.range.end;
+        let is_share = cause == Cause::Late && outages.iter().any(|it| overlap(incident, it));
+        let last = failures.iter().rfind(|failure| failure.started_at < ended_at)?;
+        let is_earlier = |at: &i64| (incident.started_at + 1..ended_at).contains(at);
+        let recovered_at = Some(last.ended_at.filter(is_earlier)?);
+        let span = Repair::Span { incident_id: incident.id, started_at: None, recovered_at };
+        (is_seen || is_share).then_some(span)
+    };
+    incidents.iter().filter_map(repair).collect()
+}
