@@ -41,7 +41,7 @@ impl Resource for Agent {
         ]
     }
 
-    fn is_revoked(&self) -> bool {
+    fn has_ended(&self) -> bool {
         self.state.is(AgentState::Revoked)
     }
 }

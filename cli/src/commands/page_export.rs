@@ -3,7 +3,7 @@
 use super::page_options::read_password;
 use crate::client::{Client, ClientError};
 use crate::print;
-use crate::session::client;
+use crate::session::{client, not_found};
 use anyhow::{Context, Result, bail};
 use reqwest::StatusCode;
 use std::path::{Path, PathBuf};
@@ -65,6 +65,9 @@ async fn write_all(
         match client.page(&format!("/status/{from}"), password).await {
             Err(ClientError::Problem { status: StatusCode::UNAUTHORIZED, .. }) => {
                 bail!("this page needs its present password in --password-file");
+            }
+            Err(ClientError::Problem { status: StatusCode::NOT_FOUND, .. }) => {
+                return Err(not_found(&format!("no published status page is called {name}")).into());
             }
             text => texts.push((to, text?)),
         }

@@ -29,7 +29,8 @@ pub(crate) trait Resource: DeserializeOwned {
 
     fn row(&self) -> Vec<String>;
 
-    fn is_revoked(&self) -> bool {
+    /// Whether it is revoked, expired or over. A later one may have the same name.
+    fn has_ended(&self) -> bool {
         false
     }
 }
@@ -58,20 +59,32 @@ pub(super) async fn list_at<R: Resource>(path: &str, output: Output) -> Result<(
 
 /// Finds the id of a resource by its name, its id, or the beginning of its id.
 pub(super) async fn find<R: Resource>(client: &Client, named: &str) -> Result<String> {
-    match &meant(&all::<R>(client).await?, named)[..] {
+    let items = all::<R>(client).await?;
+    match &meant(&items, named)[..] {
         [one] => Ok(one.clone()),
         [] => Err(not_found(&format!("there is no {} called {named}", R::NOUN)).into()),
-        several => bail!("{named} can mean several; give the id of one: {}", several.join(", ")),
+        several => {
+            let meant = items.iter().filter(|item| several.contains(&item.id()));
+            let lines: Vec<String> = meant.map(candidate).collect();
+            bail!("{named} can mean several; give the id of one:\n{}", lines.join("\n"))
+        }
     }
 }
 
-/// The ids of the resources that `named` can mean. Revoked ones count only if there is no other.
+/// A line with the id of a resource, and what tells it from others of its name.
+fn candidate<R: Resource>(item: &R) -> String {
+    let id = item.id();
+    let cells: Vec<String> = item.row().into_iter().filter(|cell| *cell != id).collect();
+    format!("  {id}  {}", cells.join("  "))
+}
+
+/// The ids of the resources that `named` can mean. Those that have ended count only if there is no other.
 fn meant<R: Resource>(items: &[R], named: &str) -> Vec<String> {
     let has_id = |item: &&R| item.id() == named;
     let has_name = |item: &&R| item.name().eq_ignore_ascii_case(named);
     let begins = |item: &&R| named.len() >= ID_CHARS && item.id().starts_with(named);
     let ways: [&dyn Fn(&&R) -> bool; 4] =
-        [&has_id, &|item| has_name(item) && !item.is_revoked(), &has_name, &begins];
+        [&has_id, &|item| has_name(item) && !item.has_ended(), &has_name, &begins];
     let found = ways.iter().map(|way| items.iter().filter(way).map(R::id).collect::<Vec<_>>());
     found.into_iter().find(|found| !found.is_empty()).unwrap_or_default()
 }
@@ -95,7 +108,8 @@ mod tests {
     use super::*;
     use crate::client::{Agent, Monitor};
     use crate::session::typed;
-    use hyperverge_api_types::{ApiToken, Member};
+    use hyperverge_api_types::{ApiToken, MaintenanceWindow, Member, Silence, StatusPost};
+    use serde_json::Value;
 
     const ID: &str = "0198c0de-0000-7000-8000-000000000001";
     const AT: &str = "2026-01-31T12:00:00.000Z";
@@ -122,6 +136,32 @@ mod tests {
         assert_eq!(meant("db"), ["bbbb3", "bbbb4"], "the person decides");
         assert_eq!(meant("bbbb"), ["bbbb3", "bbbb4"]);
         assert!(meant("aaa").is_empty(), "too short for an id");
+    }
+
+    #[test]
+    fn name_means_the_silence_window_or_post_that_has_not_ended() {
+        const LATER: &str = "0198c0de-0000-7000-8000-000000000002";
+        fn pair<R: Resource>(answer: impl Fn(&str, &str) -> Value, states: [&str; 2]) -> [R; 2] {
+            [(ID, states[0]), (LATER, states[1])].map(|(id, it)| typed(&answer(id, it)).unwrap())
+        }
+        let suppression = |id: &str, state: &str| {
+            json!({
+                "id": id, "name": "deploy", "comment": "deploy", "state": state, "matchers": {},
+                "starts_at": AT, "ends_at": AT, "created_by": ID, "created_at": AT,
+                "updated_at": AT, "revision": 1,
+            })
+        };
+        let post = |id: &str, state: &str| {
+            json!({
+                "id": id, "page": "shop", "kind": "incident", "title": "deploy", "parts": [],
+                "starts_at": AT, "updates": [{ "at": AT, "state": state, "text": "" }],
+                "revision": 1, "created_at": AT, "updated_at": AT,
+            })
+        };
+        let states = ["expired", "active"];
+        assert_eq!(meant::<Silence>(&pair(suppression, states), "deploy"), [LATER]);
+        assert_eq!(meant::<MaintenanceWindow>(&pair(suppression, states), "deploy"), [LATER]);
+        assert_eq!(meant::<StatusPost>(&pair(post, ["over", "looking"]), "deploy"), [LATER]);
     }
 
     #[test]

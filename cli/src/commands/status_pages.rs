@@ -46,6 +46,10 @@ impl Resource for StatusPost {
         self.title.clone()
     }
 
+    fn has_ended(&self) -> bool {
+        self.updates.last().is_some_and(|update| update.state.is(PostState::Over))
+    }
+
     fn row(&self) -> Vec<String> {
         row![self.id, self.page, self.kind, self.title, self.starts_at]
     }

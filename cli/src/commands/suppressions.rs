@@ -8,7 +8,7 @@ use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
     MaintenanceWindow, Matchers, NewMaintenanceWindow, NewSilence, Page, Silence, Suppression,
-    Timestamp,
+    SuppressionState, Timestamp,
 };
 use hyperverge_protocol::duration::Span;
 use serde::Serialize;
@@ -25,6 +25,10 @@ impl Resource for Silence {
 
     fn name(&self) -> String {
         self.comment.clone()
+    }
+
+    fn has_ended(&self) -> bool {
+        self.shared.state.is(SuppressionState::Expired)
     }
 
     fn row(&self) -> Vec<String> {
@@ -44,6 +48,10 @@ impl Resource for MaintenanceWindow {
 
     fn name(&self) -> String {
         self.name.clone()
+    }
+
+    fn has_ended(&self) -> bool {
+        self.shared.state.is(SuppressionState::Expired)
     }
 
     fn row(&self) -> Vec<String> {
