@@ -1,5 +1,6 @@
-//! The old addresses of renamed status pages.
+//! The addresses of status pages, and their old ones after a rename.
 
+use http::Method;
 use hyperverge_control_store::limits::FORMER_PAGE_NAMES;
 use hyperverge_test_fixtures::editor::{Editor, page};
 use hyperverge_test_servers::back_ends::on_both;
@@ -32,6 +33,26 @@ async fn old_address_redirects_until_another_page_takes_it() {
         app.get("/status/market", "").await.expect(308);
         editor.patch(&path, json!({ "published": false })).await;
         app.get("/status/market", "").await.expect(404);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn new_address_must_be_a_name_and_a_stored_one_stays() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let (app, token) = (&editor.app, &editor.token);
+        let path = editor.create("status-pages", page(&[])).await;
+        for name in ["", "acme/status", "Müller Status"] {
+            let wanted = json!({ "name": name, "title": "Acme" });
+            app.post("/api/v1/status-pages", token, wanted.clone()).await.expect(422).names("name");
+            app.call(Method::PATCH, &path, token, wanted).await.expect(422).names("name");
+        }
+        let mut tx = app.shared.store.begin().await.unwrap();
+        tx.execute("UPDATE status_pages SET name = 'müller'", Vec::new()).await.unwrap();
+        tx.commit().await.unwrap();
+        editor.patch(&path, json!({ "title": "Acme" })).await;
+        assert_eq!(editor.get(&path).await["name"], "müller");
     })
     .await;
 }

@@ -11,6 +11,7 @@ use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::{StatusPage, renamed_parts};
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
 use hyperverge_control_store::{StoreError, Table, Tx, monitors, references, regions};
+use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 
@@ -42,6 +43,13 @@ impl View for types::StatusPage {
         row: &StoredPage,
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let mut problems = row.page.check();
+        if !is_slug(&row.page.name) {
+            // Released versions took any name. Such a page can keep it.
+            let stored = STATUS_PAGES.get(at.tx, at.caller.organisation, row.id).await?;
+            if stored.is_none_or(|stored| stored.page.name != row.page.name) {
+                problems.push(FieldProblem::new("name", NAME_RULE));
+            }
+        }
         if !problems.is_empty() {
             return Ok(problems);
         }
