@@ -14,8 +14,8 @@ const AGEING: [&str; 4] = ["message", "reason", "since", "state"];
 const COMPOSED: [&str; 6] = ["arithmetic", "rebuilt_from", "summary", "unknown", "why", "with"];
 
 /// Answers about the moment of the request, which no recording can hold.
-const PRESENT: [&str; 5] =
-    ["board", "capacity", "me/sessions", "metrics/probes", "region-differences"];
+const PRESENT: [&str; 6] =
+    ["board", "board/checks", "capacity", "me/sessions", "metrics/probes", "region-differences"];
 
 /// Where a browser is sent to sign in, and comes back from it.
 const BROWSERS: &str = "auth/oidc/";
@@ -35,12 +35,14 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
         if path.starts_with(BROWSERS) {
             continue;
         }
-        if path == "history" {
-            // It is always asked for certain monitors.
+        if matches!(path, "history" | "board/checks") {
+            // They are always asked for certain monitors.
             let monitors = ask(client, "monitors").await?;
             let ids = monitors["items"].as_array().into_iter().flatten();
             let ids: Vec<&str> = ids.filter_map(|monitor| monitor["id"].as_str()).collect();
-            let path = format!("history?monitor={}&{}", ids.join(","), hour_before(at)?);
+            let range =
+                if path == "history" { format!("&{}", hour_before(at)?) } else { String::new() };
+            let path = format!("{path}?monitor={}{range}", ids.join(","));
             answers.insert(path.clone(), ask(client, &path).await?);
             continue;
         }
@@ -89,7 +91,9 @@ fn settled(at: &str) -> Result<String> {
 /// Asks again for every path in `recorded` and lists what is missing or different.
 pub async fn differences(client: &Client, recorded: &Map<String, Value>) -> Result<Vec<String>> {
     let mut found = Vec::new();
-    let is_stored = |path: &str| path != DOCUMENT && !PRESENT.contains(&path);
+    let is_stored = |path: &str| {
+        path != DOCUMENT && !PRESENT.contains(&path.split_once('?').map_or(path, |(path, _)| path))
+    };
     for (path, recorded) in recorded.iter().filter(|(path, _)| is_stored(path)) {
         match ask(client, path).await {
             Ok(answer) => compare(path, varying(path), recorded, &answer, &mut found),
