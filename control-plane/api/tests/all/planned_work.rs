@@ -75,7 +75,9 @@ async fn longer_or_later_window_changes_its_post_and_cancels_nothing() {
             window = format!("/api/v1/maintenance-windows/{}", new["id"].as_str().unwrap());
             let (posts, messages) = announced(&editor).await;
             assert_eq!((posts.len(), messages), (1, updates));
-            assert_eq!((&posts[0]["id"], &posts[0]["ends_at"]), (&first[0]["id"], &json!(until)));
+            assert_eq!(posts[0]["id"], first[0]["id"]);
+            // The page has whole seconds.
+            assert_eq!(posts[0]["ends_at"].as_str().unwrap()[..19], until.as_str().unwrap()[..19]);
             assert_eq!(posts[0]["updates"][updates - 1]["state"], "planned");
         }
     })

@@ -51,7 +51,7 @@ async fn page_shows_a_lost_monitor_until_its_name_is_back() {
 
         editor.monitor("shop", json!({ "enabled": false })).await;
         assert_eq!(editor.patch(&page, lost.json()).await["unknown_monitors"], json!([]));
-        assert_eq!(editor.get("/status/store.json").await["headline"], "Everything is up");
+        assert_eq!(editor.get("/status/store.json").await["state"], "unknown", "it is paused");
     })
     .await;
 }
