@@ -46,7 +46,4 @@ await page.locator(".open-incidents a", { hasText: "checkout is down" }).click()
 await page.locator("td", { hasText: "delivered" }).first().waitFor(WITHIN);
 await page.locator(".evidence").waitFor(WITHIN);
 await picture(page, "incident");
-const phone = await open({ viewport: { width: 390, height: 720 }, colorScheme: "dark" });
-await phone.locator(".matrix .strip").first().waitFor(WITHIN);
-await picture(phone, "phone");
 await browser.close();
