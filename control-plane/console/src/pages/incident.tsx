@@ -1,4 +1,4 @@
-// One incident: what to do about it, what each region saw, why it was decided so, and who was notified.
+// One incident: its actions, what each region saw, its decisions, and its notifications.
 import type { JSX } from "preact";
 import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";

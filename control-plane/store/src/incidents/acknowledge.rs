@@ -1,4 +1,4 @@
-//! Stores that somebody takes care of an incident, or no longer does.
+//! Stores the acknowledgement of an incident, and undoes it.
 //!
 //! The notification of a group names only its lead. So acknowledging the lead acknowledges the group.
 
@@ -40,7 +40,7 @@ pub async fn describe(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<St
     row.map_or_else(|| Ok(String::new()), |row| row.get("name"))
 }
 
-/// Stores that `user_id` takes care of an incident. Returns false if it is resolved, already
+/// Stores that `user_id` acknowledges an incident. Returns false if it is resolved, already
 /// acknowledged, or does not exist.
 pub async fn acknowledge(
     tx: &mut Tx,
