@@ -53,7 +53,7 @@ pub(super) struct Reading {
 
 impl Reading {
     fn now() -> Self {
-        Self { monotonic: clock::monotonic(), wall: clock::wall() }
+        Self::new(clock::both())
     }
 
     pub(super) fn new((monotonic, wall): (Instant, Duration)) -> Self {
