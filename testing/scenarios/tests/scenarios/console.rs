@@ -95,6 +95,13 @@ async fn routes_channels_and_regions_are_edited() -> Result<()> {
     let mut walk = script("team.mjs", &bed);
     walk.env("TARGET", bed.target.url());
     succeed(walk).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shared_parts_do_not_mislead() -> Result<()> {
+    // With another monitor in the only region, an alert would wait up to 30 s for that one's next check.
+    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
     succeed(script("parts.mjs", &bed)).await?;
     bed.finish().await
 }
