@@ -210,26 +210,28 @@ pub async fn insert(
     row.map_or(Ok(new.id), |row| row.get("id"))
 }
 
-/// Writes what changes in a group. Only its summary can go back to an earlier value.
+/// Writes what changes in groups. Only a summary can go back to an earlier value.
 pub async fn update(
     tx: &mut Tx,
     organisation_id: Uuid,
-    group: &StoredGroup,
+    groups: Vec<&StoredGroup>,
 ) -> Result<(), StoreError> {
-    const SQL: &str =
-        "UPDATE incident_groups SET summary = $3, paged = incident_groups.paged OR $4,
-            newest_started_at = CASE WHEN newest_started_at > $5 THEN newest_started_at ELSE $5 END,
-            interval_ms = CASE WHEN interval_ms > $6 THEN interval_ms ELSE $6 END
-        WHERE organisation_id = $1 AND id = $2";
-    let values = params![
-        organisation_id,
-        group.id,
-        &group.summary,
-        group.paged,
-        group.newest_started_at,
-        group.interval_ms
-    ];
-    tx.execute(SQL, values).await.map(drop)
+    if groups.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$2", [group_id uuid, words text, is_paged boolean, newest bigint, longest bigint],
+        "UPDATE incident_groups SET summary = l.words, paged = paged OR l.is_paged,
+            newest_started_at = CASE WHEN newest_started_at > l.newest THEN newest_started_at ELSE l.newest END,
+            interval_ms = CASE WHEN interval_ms > l.longest THEN interval_ms ELSE l.longest END
+        FROM listed l WHERE organisation_id = $1 AND id = l.group_id",
+        hint "id IN (SELECT group_id FROM listed)");
+    let rows = groups.into_iter().map(|it| {
+        json!({
+            "group_id": listed_id(it.id), "words": it.summary, "is_paged": it.paged,
+            "newest": it.newest_started_at, "longest": it.interval_ms,
+        })
+    });
+    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
 /// Closes groups. Deletes those without members that nobody was notified of.
@@ -278,16 +280,22 @@ pub async fn note(
     Ok(())
 }
 
-/// Puts incidents into a group, or removes them from theirs.
-pub async fn list(
+/// Puts each incident into its group. `None` removes it from the one that it has.
+pub async fn set_members(
     tx: &mut Tx,
     organisation_id: Uuid,
-    group: Option<Uuid>,
-    incidents: Vec<Uuid>,
+    groups: BTreeMap<Uuid, Option<Uuid>>,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "UPDATE incidents SET group_id = $2
-        WHERE organisation_id = $1 AND id ", uuids "$3", "");
-    tx.execute(sql, params![organisation_id, group, incidents]).await.map(drop)
+    if groups.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$2", [member uuid, target uuid],
+        "UPDATE incidents SET group_id = l.target FROM listed l WHERE organisation_id = $1 AND id = l.member",
+        hint "id IN (SELECT member FROM listed)");
+    let rows = groups
+        .into_iter()
+        .map(|(id, group)| json!({ "member": listed_id(id), "target": group.map(listed_id) }));
+    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
 /// Splits the notes into statements, so that each has an incident only once.

@@ -83,7 +83,8 @@ pub async fn organisations_with_work(
             UNION SELECT organisation_id FROM incidents
                 WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND cause = $4
             UNION SELECT organisation_id FROM organisations o WHERE (SELECT 1 FROM region_states
-            WHERE organisation_id = o.organisation_id AND failures > 0 LIMIT 1 OFFSET $2 - 1) = 1
+            WHERE organisation_id = o.organisation_id AND streak_began IS NOT NULL AND failures > 0
+            LIMIT 1 OFFSET $2 - 1) = 1
             UNION SELECT g.organisation_id FROM incident_groups g
                 WHERE g.state = 'open' AND NOT EXISTS (SELECT 1 FROM incidents i
                     WHERE i.organisation_id = g.organisation_id AND i.group_id = g.id
@@ -132,13 +133,22 @@ pub async fn pressing(
         ORDER BY due_at LIMIT $5";
     const OTHERS: &str = "SELECT incident_id FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL
-            AND ((due_at > $2 AND kind = 'opened' AND hold_reason IS NULL)
+            AND ((due_at > $2 AND kind = 'opened' AND NOT quiet AND hold_reason IS NULL)
                 OR (due_at <= $2 AND (kind = 'widened' OR (kind = 'opened' AND quiet))))
         ORDER BY quiet, due_at LIMIT $3";
     let read = |row: &Row| row.get::<Uuid>("incident_id");
     let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_ends, limits.urgent];
     let mut ids = tx.fetch_as(URGENT, values, read).await?;
     ids.extend(tx.fetch_as(OTHERS, params![organisation_id, now, limits.others], read).await?);
+    waiting_of(tx, organisation_id, ids).await
+}
+
+/// The waiting intents of these incidents.
+pub async fn waiting_of(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<Vec<Waiting>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, ids], read_waiting).await

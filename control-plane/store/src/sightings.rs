@@ -140,12 +140,12 @@ pub async fn suspicious(
                 WHERE organisation_id = $1 AND discredited_at IS NOT NULL AND state = 'enrolled')
             OR EXISTS (SELECT 1 FROM incidents WHERE organisation_id = $1
                 AND subject_kind <> 'monitor' AND resolved_at IS NULL AND cause = $2)
-            OR 1 = (SELECT 1 FROM region_states WHERE organisation_id = $1 AND failures > 0
-            LIMIT 1 OFFSET $4)
+            OR 1 = (SELECT 1 FROM region_states WHERE organisation_id = $1
+                AND streak_began IS NOT NULL AND failures > 0 LIMIT 1 OFFSET $4)
         OR EXISTS (SELECT 1 FROM region_states r CROSS JOIN assignments a
             WHERE a.organisation_id = r.organisation_id AND a.monitor_id = r.monitor_id
                         AND a.region_id = r.region_id AND a.ended_at IS NULL
-                    AND r.organisation_id = $1 AND r.failures > 0
+                    AND r.organisation_id = $1 AND r.streak_began IS NOT NULL AND r.failures > 0
                 GROUP BY a.agent_id HAVING COUNT(*) >= $3)";
     let values = params![organisation_id, cause, failing, crate::limits::SUSPICIOUS_FAILURES];
     Ok(tx.fetch_optional(SQL, values).await?.is_some())

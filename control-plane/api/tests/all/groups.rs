@@ -28,7 +28,13 @@ pub(crate) async fn grouped(app: &App, organisation: Uuid, incidents: &[Uuid]) -
         interval_ms: 60_000,
     };
     groups::insert(&mut tx, organisation, &group).await.unwrap();
-    groups::list(&mut tx, organisation, Some(group.id), incidents.to_vec()).await.unwrap();
+    groups::set_members(
+        &mut tx,
+        organisation,
+        incidents.iter().map(|id| (*id, Some(group.id))).collect(),
+    )
+    .await
+    .unwrap();
     let announced =
         incidents.iter().map(|id| (*id, Announcement { at: now, finding: Finding::Down }));
     hyperverge_control_store::incidents::announce(&mut tx, organisation, &announced.collect())

@@ -27,6 +27,7 @@ pub use streak::{
     Taken, is_inconclusive,
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
+pub(crate) use view::BEHIND_MS;
 pub use view::{
     DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment, RegionRate,
     RegionView, SILENT, last_observation, view,

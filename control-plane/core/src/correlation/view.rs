@@ -186,7 +186,7 @@ fn is_fresh(at: i64, stale_after_ms: i64, now: i64) -> bool {
 
 /// An agent that is further behind than this is sending a backlog, ms. It seals a batch at least
 /// every ten seconds, and a slot that waits may delay it by twenty.
-const BEHIND_MS: i64 = 35_000;
+pub(crate) const BEHIND_MS: i64 = 35_000;
 
 /// An agent's newest observation of a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

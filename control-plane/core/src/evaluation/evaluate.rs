@@ -1,5 +1,6 @@
 //! Turns the reports of a monitor's regions into its verdict and the change of its incident.
 
+use super::backlog::is_catching_up;
 use super::restart::{keeps_incident, was_edited};
 use super::state::next_state;
 use super::{
@@ -60,6 +61,10 @@ pub(super) fn evaluate_for(
         revoked: revoked.map(|seat| seat.region.clone()).collect(),
         ..Input::new(&monitor.spec, evaluation, group_wait_ms)
     };
+    if is_catching_up(snapshot, &input.evaluation, now) {
+        // A new failure may still ask for its confirmation.
+        return MonitorChanges { input: Some(input), ..changes };
+    }
     let Plan { change, settle_until, turns } =
         match keeps_incident(snapshot, &input.evaluation, now)
             || is_spreading(snapshot, &input.evaluation, now)

@@ -9,6 +9,7 @@
 //! The control plane and the simulator load a [`MonitorSnapshot`], call these functions and write
 //! the [`MonitorChanges`] in one transaction that holds the monitor's lock.
 
+mod backlog;
 mod confirm;
 mod count;
 mod end_wait;
@@ -16,6 +17,7 @@ mod evaluate;
 mod lasting;
 mod recheck;
 mod restart;
+mod spread;
 mod state;
 mod unchanged;
 mod vote;
@@ -37,6 +39,7 @@ pub use end_wait::{WaitRefusal, end_wait};
 pub use evaluate::evaluate;
 pub use lasting::LastingOutage;
 pub use recheck::{Recheck, Rechecks, plan_recheck};
+pub use spread::wait_for_regions;
 pub use unchanged::{LONGEST_UNCHANGED_MS, unchanged_until};
 pub use vote::vote;
 

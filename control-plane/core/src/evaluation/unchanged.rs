@@ -4,6 +4,7 @@
 
 use super::{MonitorChanges, MonitorSnapshot, Rechecks, evaluate};
 use crate::correlation::{MonitorRegion, RegionState, StateRow, Verdict};
+use crate::incident::{EventKind, Open};
 use hyperverge_protocol::monitor::Kind;
 
 /// An outage that only goes on is evaluated at least this often, ms.
@@ -25,11 +26,19 @@ pub fn unchanged_until(
     if is_job
         || state.verdict == Verdict::Unknown
         || monitor.recent.is_watched()
-        || changes.change.is_some()
+        || changes.has_warning_left
     {
         return None;
     }
     let mut stored = MonitorSnapshot { state: state.clone(), ..snapshot.clone() };
+    if let Some(change) = &changes.change {
+        stored.incident = match (change.kind(), &snapshot.incident) {
+            (EventKind::Resolved, _) => None,
+            // The snapshot has only one of its two incidents.
+            (EventKind::Opened, Some(_)) => return None,
+            (_, before) => Some(Open::after(before.as_ref(), change, now)),
+        };
+    }
     for (region_id, row) in &changes.rows {
         let seats = stored.monitor.seats.iter_mut();
         seats.filter(|it| it.region_id == Some(*region_id)).for_each(|it| it.row.clone_from(row));

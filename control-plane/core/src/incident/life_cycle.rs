@@ -45,8 +45,12 @@ impl Change {
     /// Whether the incident must settle before it resolves, given whether it had to `before`.
     /// Flapping below the quorum does not delay the end of an outage that reaches it.
     pub fn flaps(&self, before: bool) -> bool {
-        let pages = |intent: &Intent| intent.kind == NoticeKind::Opened && !intent.quiet;
-        self.kind == EventKind::Delayed || (before && !self.intent.as_ref().is_some_and(pages))
+        self.kind == EventKind::Delayed || (before && !self.opens_outage())
+    }
+
+    /// Whether it asks for the first notification of an outage.
+    pub(super) fn opens_outage(&self) -> bool {
+        self.intent.is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.quiet)
     }
 }
 

@@ -1,6 +1,6 @@
 //! An open incident, with what a change of it depends on.
 
-use super::{Details, OutagePhase};
+use super::{Change, Details, OutagePhase};
 use crate::correlation::{RegionView, Scope, Verdict};
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +51,27 @@ impl Open {
             stays_warning: false,
             is_above_warning: false,
             details: Details::default(),
+        }
+    }
+
+    /// The incident as it is stored after `change`, which opens or alters it at `now`.
+    pub fn after(before: Option<&Self>, change: &Change, now: i64) -> Self {
+        let Change { verdict, scope, started_at, .. } = *change;
+        let before = before.cloned().unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
+        let phase = if change.opens_outage() { OutagePhase::Due } else { OutagePhase::None };
+        let stored = |view: &RegionView| RegionView { region_id: None, ..view.clone() };
+        Self {
+            verdict,
+            scope,
+            cause: change.cause.clone(),
+            regions: change.regions.iter().map(stored).collect(),
+            started_at,
+            changed_at: now,
+            phase: before.phase.max(phase),
+            flaps: change.flaps(before.flaps),
+            widest_down: before.widest_down.max((verdict == Verdict::Down).then_some(scope)),
+            details: change.details().clone(),
+            ..before
         }
     }
 

@@ -71,3 +71,27 @@ fn outage_with_missed_slots_is_evaluated_before_its_results_are_stale() {
 fn first_failure_waits_for_its_next_result() {
     assert_eq!(seconds(snapshot("up", NOW - 5_000), Rechecks::Possible), Some(60));
 }
+
+#[test]
+fn change_of_an_incident_needs_no_second_evaluation() {
+    let mut opening = snapshot("up", NOW - 5_000);
+    opening.monitor.seats = snapshot("down", NOW - 5_000).monitor.seats;
+    let changes = evaluate(&mut opening, &[], 0, NOW);
+    assert!(changes.change.is_some());
+    assert_eq!(unchanged_until(&opening, &changes, Rechecks::Refused, NOW), Some(NOW + 600_000));
+}
+
+#[test]
+fn unknown_monitor_is_not_up_while_newer_results_are_arriving() {
+    let verdict = |behind_ms, last_batch_ms| {
+        let mut snapshot = snapshot("up", NOW - behind_ms);
+        (snapshot.state.verdict, snapshot.delayed_until) =
+            (Verdict::Unknown, Some(NOW - last_batch_ms));
+        snapshot.monitor.seats[0].held.as_mut().unwrap().complete_through = Some(NOW - behind_ms);
+        evaluate(&mut snapshot, &[], 0, NOW).state.map(|state| state.verdict)
+    };
+    assert_eq!(
+        [verdict(60_000, 0), verdict(5_000, 0), verdict(60_000, 20_000)],
+        [None, Some(Verdict::Up), Some(Verdict::Up)]
+    );
+}

@@ -83,6 +83,18 @@ impl GroupReports {
         let Some(eventful) = self.eventful.get(&place) else { return Ok(()) };
         let ids: Vec<Uuid> =
             eventful.keys().filter(|id| self.asked.insert((place, **id))).copied().collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        // The state of a region that fails has its newest check.
+        let failing = states::failing_in(tx, organisation_id, region_id, ids.clone()).await?;
+        let reported = self.by_place.get(&place);
+        let is_unknown = |id: &Uuid| {
+            let questions =
+                reported.into_iter().flat_map(|it| it.range((*id, i64::MIN)..=(*id, i64::MAX)));
+            questions.map(|(question, _)| question).any(|question| !failing.contains(question))
+        };
+        let ids: Vec<Uuid> = ids.into_iter().filter(is_unknown).collect();
         if !ids.is_empty() {
             let found = results::newest(tx, organisation_id, region_id, ids).await?;
             self.newest.entry(place).or_default().extend(found);
@@ -120,7 +132,7 @@ impl GroupReports {
                         .await?,
                 );
             }
-            record::mark(tx, organisation_id, &late, true, now).await?;
+            record::mark(tx, organisation_id, &late, record::MarkReason::Backlog, now).await?;
             if let Some(answers) = self.answers.remove(&organisation_id) {
                 confirmed.settled +=
                     confirmations::answer(tx, organisation_id, &answers, now).await?;

@@ -94,9 +94,7 @@ impl Compared {
             .await?;
         alerts::put(tx, organisation_id, &changes.held).await?;
         groups::note(tx, organisation_id, &changes.notes, now).await?;
-        for group in &changes.groups {
-            groups::update(tx, organisation_id, group).await?;
-        }
+        groups::update(tx, organisation_id, changes.groups.iter().collect()).await?;
         marks::delete(tx, organisation_id, &marks).await?;
         let due = changes.due.into_iter().map(|(incident_id, due_at)| Mark {
             incident_id,

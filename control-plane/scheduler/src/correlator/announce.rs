@@ -2,29 +2,30 @@
 
 use super::alerts::{self, Request};
 use super::fleet::LazyFleet;
-use super::{apply, load, neighbours};
+use super::{apply, load, lock, neighbours};
 use crate::limits::COMPARED_MEMBERS;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::paging::{self, Mark, PagingChanges, Surroundings, decide};
+use hyperverge_control_core::paging::{self, Input, Mark, PagingChanges, Surroundings, decide};
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, Tx, channels, groups};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Decides about the intents of the `locked` monitors and of all other subjects. Returns what it has
-/// written, and how many deliveries it stored.
+/// Decides about the intents that wait. Returns what it has written, and how many deliveries it stored.
 pub(super) async fn round(
     tx: &mut Tx,
     organisation_id: Uuid,
-    locked: &BTreeSet<Uuid>,
     seen: &mut LazyFleet,
     public_url: &str,
     now: i64,
 ) -> Result<(PagingChanges, u64), StoreError> {
-    let snapshot = load::load(tx, organisation_id, locked, seen, now).await?;
+    let mut snapshot = load::load(tx, organisation_id, seen, now).await?;
     let mut input = snapshot.input(now);
     input.population =
         neighbours::count_neighbours(tx, organisation_id, &snapshot, &input, seen, now).await?;
+    if lock::lock_and_renew(tx, organisation_id, &mut snapshot, now).await? {
+        input = Input { population: input.population, ..snapshot.input(now) };
+    }
     let plan = paging::plan(&input, now);
     if plan.is_empty() {
         return Ok((PagingChanges::default(), 0));

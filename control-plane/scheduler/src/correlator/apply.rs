@@ -17,19 +17,17 @@ pub(super) async fn apply(
     changes: &PagingChanges,
     now: i64,
 ) -> Result<(), StoreError> {
-    if !changes.leaves.is_empty() {
-        groups::list(tx, organisation_id, None, changes.leaves.clone()).await?;
-    }
     for group in changes.formed.values() {
         groups::insert(tx, organisation_id, group).await?;
     }
+    let mut members: BTreeMap<Uuid, Option<Uuid>> =
+        changes.leaves.iter().map(|id| (*id, None)).collect();
     for entered in &changes.memberships {
-        groups::list(tx, organisation_id, Some(entered.group), entered.incidents.clone()).await?;
+        members.extend(entered.incidents.iter().map(|id| (*id, Some(entered.group))));
     }
+    groups::set_members(tx, organisation_id, members).await?;
     incidents::announce(tx, organisation_id, &changes.announced).await?;
-    for group in changes.groups.values() {
-        groups::update(tx, organisation_id, group).await?;
-    }
+    groups::update(tx, organisation_id, changes.groups.values().collect()).await?;
     if !changes.postponed.is_empty() {
         intents::postpone(tx, organisation_id, &changes.postponed).await?;
     }

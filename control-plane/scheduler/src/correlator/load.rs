@@ -24,36 +24,30 @@ use uuid::Uuid;
 /// How old a result may be whose address or certificate is used, ms.
 pub(super) const RESULTS_MS: i64 = 900_000;
 
-/// Reads the snapshot. Of monitors with a pending notification, only `locked` ones are included.
+/// Reads the snapshot, and locks nothing.
 pub(super) async fn load(
     tx: &mut Tx,
     organisation_id: Uuid,
-    locked: &BTreeSet<Uuid>,
     seen: &mut LazyFleet,
     now: i64,
 ) -> Result<PagingSnapshot, StoreError> {
     let waiting = candidates::intents(tx, organisation_id, now).await?;
     let waits: BTreeSet<Uuid> = waiting.iter().map(|one| one.intent.incident_id).collect();
     let all = candidates::incidents(tx, organisation_id, &waits, now).await?;
-    // An incident whose monitor is not locked got its notification a moment ago. The next round
-    // handles it.
-    let changes = |one: &Incident| {
-        waits.contains(&one.id) && one.monitor_id().is_some_and(|id| !locked.contains(&id))
-    };
     let mut incidents: BTreeMap<Uuid, Incident> =
-        all.into_iter().filter(|one| !changes(one)).map(|one| (one.id, one)).collect();
+        all.into_iter().map(|one| (one.id, one)).collect();
     let groups = open_groups(tx, organisation_id, &incidents).await?;
     let leads = groups.values().map(|(group, _)| group.lead_incident_id);
     let leads = leads.filter(|lead| !incidents.contains_key(lead)).collect();
     let leads = incidents::these(tx, organisation_id, leads).await?;
-    incidents.extend(leads.into_iter().filter(|one| !changes(one)).map(|one| (one.id, one)));
+    incidents.extend(leads.into_iter().map(|one| (one.id, one)));
     let speaking = incidents.values().filter(|one| waits.contains(&one.id));
     let speaking: Vec<Uuid> = speaking.filter_map(Incident::monitor_id).collect();
     let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
     let mut monitors = monitors.await?;
     loop {
         let parents = candidates::of_parents(tx, organisation_id, &monitors).await?.into_iter();
-        let parents = parents.filter(|one| !changes(one) && !incidents.contains_key(&one.id));
+        let parents = parents.filter(|one| !incidents.contains_key(&one.id));
         let parents: BTreeMap<Uuid, Incident> = parents.map(|one| (one.id, one)).collect();
         if parents.is_empty() {
             break;
@@ -104,7 +98,9 @@ async fn receptions(
     Ok(outages.iter().map(best).collect())
 }
 
-fn waiting_intent(StoredIntent { intent, suppression_reason }: StoredIntent) -> WaitingIntent {
+pub(super) fn waiting_intent(
+    StoredIntent { intent, suppression_reason }: StoredIntent,
+) -> WaitingIntent {
     let waiting = Waiting {
         event_number: intent.event_number,
         kind: intent.kind,
@@ -144,7 +140,7 @@ async fn open_groups(
 }
 
 /// The monitors of these incidents. If something waits, they have what groups are formed by.
-async fn monitors(
+pub(super) async fn monitors(
     tx: &mut Tx,
     organisation_id: Uuid,
     incidents: &BTreeMap<Uuid, Incident>,

@@ -4,7 +4,8 @@
 //!
 //! 1. `trust.rs` finds agents that fail what others see healthy. Their monitors are evaluated again
 //!    before anybody is notified.
-//! 2. `announce.rs` decides about the intents that are due, from what `load.rs` reads.
+//! 2. `announce.rs` decides about the intents that are due, from what `load.rs` reads and
+//!    `lock.rs` locks.
 //! 3. `alerts.rs` compares the alerts of these incidents, and stores the deliveries.
 //!
 //! Locks are taken in the same order as everywhere: the lease, agents, monitors by id. After that,
@@ -18,6 +19,7 @@ mod covered;
 mod fleet;
 pub mod follow_ups;
 mod load;
+mod lock;
 mod neighbours;
 mod offline;
 pub mod pause;
@@ -202,18 +204,21 @@ pub async fn settle(
         false => TrustChanges::default(),
     };
     trust::write_votes(&mut tx, organisation_id, &compared, now).await?;
-    let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
-    let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
-    monitors.extend(&compared.affected);
-    let wanted: Vec<Uuid> = monitors.iter().copied().collect();
-    let mut locked = states::lock(&mut tx, organisation_id, wanted).await?;
+    let mut locked = Vec::new();
+    if !compared.affected.is_empty() {
+        // Together with those of the announcements, because monitors are locked in one order.
+        let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
+        let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
+        monitors.extend(&compared.affected);
+        locked = states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
+    }
     trust::reset_states(&mut tx, organisation_id, &compared).await?;
     let mut turned = trust::write_incidents(&mut tx, organisation_id, &compared, wait, now).await?;
     locked.retain(|state| compared.affected.contains(&state.monitor_id));
     turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
     let url = &shared.settings().server.public_url;
     let (changes, delivered) =
-        announce::round(&mut tx, organisation_id, &monitors, &mut seen, url, now).await?;
+        announce::round(&mut tx, organisation_id, &mut seen, url, now).await?;
     let pause = pause::reserve(&mut tx, lease, began.elapsed()).await?;
     tx.commit().await?;
     tell(shared, &compared, &turned, &changes);

@@ -2,10 +2,10 @@
 
 use crate::replay::{ApiScene, at};
 use hyperverge_control_api::limits::BOARD_MONITORS;
-use hyperverge_control_scheduler::correlator::follow_ups;
+use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
 use hyperverge_control_scheduler::limits::{COMPARED_MEMBERS, CORRELATED_BYSTANDERS};
 use hyperverge_control_store::limits::UNSAMPLED_MONITORS;
-use hyperverge_control_store::{agents, samples};
+use hyperverge_control_store::{agents, intents, samples};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
@@ -86,6 +86,31 @@ async fn old_incidents_count_beside_many_that_wait() {
 }
 
 #[tokio::test]
+async fn recovery_while_the_correlator_reads_is_in_its_decision() {
+    on_both(async |store| {
+        let scene = Scene::new(store, 1).await;
+        let shop = many(&scene, "shop", 1).await;
+        scene.see(&shop, &[0]).await;
+        scene.everything_is_due().await;
+        let mut ingest = scene.begin().await;
+        scene.saw(&mut ingest, &shop, &[]).await;
+        let shared = scene.fixture.shared.clone();
+        let round = tokio::spawn(async move {
+            correlator::round(&shared, &mut Correlator::new(shared.run)).await
+        });
+        scene.until_a_lock_is_awaited().await;
+        ingest.commit().await.unwrap();
+        round.await.unwrap().unwrap();
+        let incident = scene.incident("shop-0").await;
+        assert!(incident.resolved_at.is_some());
+        assert_eq!(scene.sent(0).await, ["hook resolved shop-0"]);
+        let mut tx = scene.begin().await;
+        assert_eq!(intents::waiting(&mut tx, scene.organisation(), 9).await.unwrap(), []);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn large_outage_escalates_on_time() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 1).await;
@@ -142,6 +167,7 @@ async fn large_board_shows_each_verdict_and_silence_with_its_next_reading() {
 async fn board_pages_have_the_worst_first() {
     on_both(async |store| {
         let asked = ApiScene::new(store, 1).await;
+        asked.scene.monitor("paused", "edge.example", json!({ "enabled": false })).await;
         let all = many(&asked.scene, "edge", 5).await;
         asked.scene.see(&all[..2], &[]).await;
         asked.scene.see(&all[3..4], &[0]).await;
@@ -152,11 +178,16 @@ async fn board_pages_have_the_worst_first() {
             assert_eq!((&page["counts"], &page["regions"]), (&whole["counts"], &whole["regions"]));
             for item in page["items"].as_array().unwrap() {
                 assert!(whole["items"].as_array().unwrap().contains(item), "{item}");
-                verdicts.push(item["verdict"].as_str().unwrap().to_owned());
+                verdicts.push(
+                    item[if item["enabled"] == true { "verdict" } else { "name" }]
+                        .as_str()
+                        .unwrap()
+                        .to_owned(),
+                );
             }
             path = page["next_cursor"].as_str().map(|it| format!("board/page?limit=2&cursor={it}"));
         }
-        assert_eq!(verdicts, ["down", "unknown", "unknown", "up", "up"]);
+        assert_eq!(verdicts, ["down", "unknown", "unknown", "up", "up", "paused"]);
     })
     .await;
 }

@@ -4,10 +4,10 @@ use hyperverge_control_core::correlation::{RegionState, StateRow};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::notification::route::Match;
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_scheduler::correlator;
+use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::incidents::Incident;
-use hyperverge_control_store::{Dialect, intents, params, states};
+use hyperverge_control_store::{intents, params, states};
 use hyperverge_test_fixtures::scene::{Scene, failed};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
@@ -143,17 +143,10 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         let newer = StateRow { newest_slot: now / 60_000 + 7, ..failed(now, "status") };
         states::put_row(&mut ingest, organisation, all[0], region, &newer).await.unwrap();
         let shared = scene.fixture.shared.clone();
-        let mut correlator = scene.correlator;
+        let mut correlator = std::mem::replace(&mut scene.correlator, Correlator::new(shared.run));
         let round = tokio::spawn(async move { correlator::round(&shared, &mut correlator).await });
         let store = scene.fixture.shared.store.clone();
-        while store.dialect() == Dialect::Postgres {
-            let mut tx = store.read().await.unwrap();
-            let sql = "SELECT pid FROM pg_stat_activity
-                WHERE datname = current_database() AND wait_event_type = 'Lock'";
-            if tx.fetch_optional(sql, params![]).await.unwrap().is_some() {
-                break;
-            }
-        }
+        scene.until_a_lock_is_awaited().await;
         ingest.commit().await.unwrap();
         round.await.unwrap().unwrap();
         let mut tx = store.read().await.unwrap();

@@ -7,6 +7,7 @@ use hyperverge_control_core::evaluation::evaluate;
 use hyperverge_control_core::incident::{EventKind, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
+use hyperverge_control_store::record::MarkReason;
 use hyperverge_control_store::states::{self, Outlook, Place};
 use hyperverge_control_store::{StoreError, Tx, record};
 use hyperverge_protocol::monitor::Kind;
@@ -52,7 +53,9 @@ async fn write(
         recent: one.changes.recent.take(),
     };
     let outlooks: Vec<Outlook> = monitors.iter_mut().map(outlook).collect();
+    let mut waits = BTreeMap::new();
     for monitor in monitors {
+        let wait = size.wait_for_regions(monitor, now);
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
             let place = Place { monitor_id: state.monitor_id, region_id };
@@ -67,6 +70,7 @@ async fn write(
             verdicts.push(next);
         }
         let monitor_id = state.monitor_id;
+        waits.extend(wait.map(|until| (monitor_id, until)));
         // The verdicts of a job stay as they are written.
         if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
             outdated.extend(monitor.changes.outdated.map(|since| (monitor_id, since)));
@@ -90,7 +94,7 @@ async fn write(
     summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
     states::set_outlooks(tx, organisation_id, &outlooks).await?;
-    record::mark(tx, organisation_id, &outdated, false, now).await?;
+    record::mark(tx, organisation_id, &outdated, MarkReason::Evaluation(&waits), now).await?;
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));
     record::hold_ends(tx, organisation_id, &resolved, now).await?;
     // The end of an outage must not arrive after the beginning of the next one.

@@ -112,7 +112,14 @@ async fn reset(
     states::set_verdicts(tx, organisation_id, &next).await?;
     let outdated =
         next.iter().map(|it| (it.monitor_id, Outdated { from: now, is_late: false })).collect();
-    record::mark(tx, organisation_id, &outdated, false, now).await?;
+    record::mark(
+        tx,
+        organisation_id,
+        &outdated,
+        record::MarkReason::Evaluation(&BTreeMap::new()),
+        now,
+    )
+    .await?;
     let outlooks: Vec<_> = next
         .iter()
         .map(|it| states::Outlook::with_recent(it.monitor_id, Default::default()))

@@ -2,7 +2,9 @@
 
 use super::{LoadedMonitor, confirm};
 use crate::limits::LARGE_OUTAGE;
-use hyperverge_control_core::evaluation::{ConfirmationBudget, Rechecks, unchanged_until};
+use hyperverge_control_core::evaluation::{
+    ConfirmationBudget, Rechecks, unchanged_until, wait_for_regions,
+};
 use hyperverge_control_store::{StoreError, Tx};
 use uuid::Uuid;
 
@@ -24,6 +26,11 @@ impl OutageSize {
 
     pub(super) fn rechecks(&self, one: &LoadedMonitor) -> Rechecks {
         self.0.as_ref().map_or(Rechecks::Possible, |budget| budget.rechecks(&one.snapshot.monitor))
+    }
+
+    /// Calls [`wait_for_regions`] if the outage is large.
+    pub(super) fn wait_for_regions(&self, one: &mut LoadedMonitor, now: i64) -> Option<i64> {
+        self.0.as_ref().and_then(|_| wait_for_regions(&one.snapshot.monitor, &mut one.changes, now))
     }
 
     /// Until when an evaluated monitor needs no other evaluation, or 0.

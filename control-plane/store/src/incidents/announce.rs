@@ -1,7 +1,7 @@
 //! Writes what decisions about notifications change in incidents.
 
 use crate::params;
-use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{Row, StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::paging::Regrade;
 use serde_json::json;
@@ -60,6 +60,27 @@ pub async fn regrade(
         }
     }
     Ok(())
+}
+
+/// The newest event of an incident, its start and its end. The record can move these two without an event.
+pub type Version = (i64, i64, Option<i64>);
+
+/// Reads the versions of these incidents, and locks nothing.
+pub async fn versions(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, Version>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, last_event, started_at, recovered_at FROM incidents
+        WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
+    let read = |row: &Row| {
+        Ok((
+            row.get("id")?,
+            (row.get("last_event")?, row.get("started_at")?, row.get("recovered_at")?),
+        ))
+    };
+    rows.iter().map(read).collect()
 }
 
 /// Locks these incidents until the commit. Returns the number of each one's newest event.

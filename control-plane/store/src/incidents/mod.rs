@@ -23,7 +23,7 @@ use uuid::Uuid;
 pub use acknowledge::{
     Acknowledger, acknowledge, acknowledge_as, describe, open_member, unacknowledge,
 };
-pub use announce::{announce, keep_warnings, lock, regrade};
+pub use announce::{Version, announce, keep_warnings, lock, regrade, versions};
 pub use change::{EventKey, NewChange, Subject, follow, record_all, record_one};
 pub use failing::{influential, open_and_failing, open_of_monitors, outages_of};
 pub use hyperverge_control_core::incident::Incident;
@@ -130,10 +130,10 @@ pub async fn of_groups(
     groups: Vec<Uuid>,
     most: i64,
 ) -> Result<Vec<Incident>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM (SELECT *, ROW_NUMBER() OVER (
+    let sql = crate::among!(tx, "SELECT i.* FROM (SELECT id, ROW_NUMBER() OVER (
                 PARTITION BY group_id ORDER BY started_at, id) AS place
-            FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", ") AS members
-        WHERE place <= $3 ORDER BY group_id, place");
+            FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", ") AS m CROSS JOIN incidents i
+        WHERE m.place <= $3 AND i.organisation_id = $1 AND i.id = m.id ORDER BY i.group_id, m.place");
     tx.fetch_as(sql, params![organisation_id, groups, most], read).await
 }
 

@@ -37,36 +37,49 @@ impl Claimed {
     }
 }
 
-/// Marks the records of these monitors as outdated until `now`. With `is_backlog`, only results are
-/// meant that are at least [`LATE_AFTER_MS`] old. So most batches of a backlog write nothing.
+/// Why records are outdated.
+#[derive(Debug, Clone, Copy)]
+pub enum MarkReason<'a> {
+    /// States have changed. The marks of these monitors are not due before their times, unless results were late.
+    Evaluation(&'a BTreeMap<Uuid, i64>),
+    /// Results have arrived that are at least [`LATE_AFTER_MS`] old. So most batches of a backlog write nothing.
+    Backlog,
+}
+
+/// Marks the records of these monitors as outdated until `now`.
 pub async fn mark(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitors: &BTreeMap<Uuid, Outdated>,
-    is_backlog: bool,
+    reason: MarkReason<'_>,
     now: i64,
 ) -> Result<(), StoreError> {
     if monitors.is_empty() {
         return Ok(());
     }
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, cause text, from_at bigint],
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, cause text, from_at bigint, due_at bigint],
         "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade, cause, from_at,
             until_at, marked_at, due_at, is_claimed)
-        SELECT $1, l.monitor_id, FALSE, l.cause, l.from_at, $3, $3, $4, FALSE FROM listed l
+        SELECT $1, l.monitor_id, FALSE, l.cause, l.from_at, $3, $3, l.due_at, FALSE FROM listed l
         WHERE TRUE ORDER BY l.monitor_id
         ON CONFLICT (organisation_id, monitor_id, is_upgrade) DO UPDATE SET
             cause = CASE WHEN o.cause = 'late' THEN o.cause ELSE excluded.cause END,
             from_at = CASE WHEN o.from_at < excluded.from_at THEN o.from_at ELSE excluded.from_at END,
             due_at = CASE WHEN o.due_at < excluded.due_at THEN o.due_at ELSE excluded.due_at END,
             until_at = excluded.until_at, is_claimed = FALSE
-        WHERE o.is_claimed OR excluded.from_at < o.from_at OR o.until_at < $5
+        WHERE o.is_claimed OR excluded.from_at < o.from_at OR o.until_at < $4
             OR (excluded.cause = 'late' AND o.cause <> 'late')");
+    let (covered, waits) = match reason {
+        MarkReason::Evaluation(waits) => (now, Some(waits)),
+        MarkReason::Backlog => (now - LATE_AFTER_MS, None),
+    };
     let rows = monitors.iter().map(|(monitor_id, outdated)| {
         let cause = if outdated.is_late { Cause::Late } else { Cause::Change };
-        json!({ "monitor_id": listed_id(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from })
+        let wait = waits.and_then(|it| it.get(monitor_id)).filter(|_| !outdated.is_late);
+        let due_at = wait.copied().unwrap_or(0).max(now + WAIT_MS);
+        json!({ "monitor_id": listed_id(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from, "due_at": due_at })
     });
-    let covered = if is_backlog { now - LATE_AFTER_MS } else { now };
-    let values = params![organisation_id, rows_text(rows), now, now + WAIT_MS, covered];
+    let values = params![organisation_id, rows_text(rows), now, covered];
     tx.execute(sql, values).await.map(drop)
 }
 

@@ -24,4 +24,4 @@ pub use corrections::{correction_at, write};
 pub use ends::{End, WaitingEnd, hold_ends, hurry_ends, release_ends, waiting_ends};
 pub use incidents::{correct, known_incidents, set_recovered};
 pub use inputs::{complete_through, inputs, kept_from};
-pub use marks::{Claimed, any_due, claim, mark, mark_all};
+pub use marks::{Claimed, MarkReason, any_due, claim, mark, mark_all};

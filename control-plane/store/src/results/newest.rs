@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 /// The newest slot with a regular check, and when the newest check of any kind started. By monitor
 /// and revision, for the present revisions in this region. They show whether a failure arrived in
-/// order. A region that is down knows that itself, and is left out.
+/// order.
 pub async fn newest(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -26,9 +26,6 @@ pub async fn newest(
                 WHERE n.series = s.id AND n.revision = a.revision AND n.burst_index = 0
                 ORDER BY n.due_us DESC LIMIT 1), 0)
         WHERE s.organisation_id = $1 AND s.region_id = $2 AND a.ended_at IS NULL
-            AND a.revision <> COALESCE((SELECT r.revision FROM region_states r
-                WHERE r.organisation_id = $1 AND r.monitor_id = a.monitor_id AND r.region_id = $2
-                    AND r.state = 'down'), 0)
             AND c.burst_index >= 0 AND s.monitor_id ", uuids "$3", "");
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
     let mut found: BTreeMap<(Uuid, i64), Newest> = BTreeMap::new();

@@ -68,6 +68,10 @@ impl Behind {
         self.since.is_empty()
     }
 
+    pub(super) fn monitor_ids(&self) -> Vec<Uuid> {
+        self.since.keys().copied().collect()
+    }
+
     /// The verdict to show for a stored one, and since when it holds.
     pub fn shown(&self, monitor_id: Uuid, (verdict, since): (Verdict, i64)) -> (Verdict, i64) {
         match self.since.get(&monitor_id).filter(|_| verdict == Verdict::Up) {

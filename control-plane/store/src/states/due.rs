@@ -61,7 +61,8 @@ pub async fn due_for_evaluation(
                 WHEN m.verdict NOT IN ('up', 'unknown') OR m.hold_until IS NOT NULL OR m.is_watched
                     OR (m.verdict = 'up' AND m.scope IS NOT NULL) THEN TRUE
                 WHEN EXISTS (SELECT 1 FROM region_states r
-                    WHERE r.organisation_id = $1 AND r.monitor_id = m.monitor_id) THEN TRUE
+                    WHERE r.organisation_id = $1 AND r.monitor_id = m.monitor_id
+                        AND r.monitor_id > $4 AND r.monitor_id <= $8) THEN TRUE
                 WHEN m.verdict = 'unknown' AND EXISTS (SELECT 1 FROM agents
                     WHERE organisation_id = $1 AND complete_through BETWEEN $2 AND $3)
                 THEN 1 = (SELECT 1 FROM assignments a CROSS JOIN agents g
@@ -96,8 +97,7 @@ pub async fn nth_after(
     after: Uuid,
     count: i64,
 ) -> Result<Option<Uuid>, StoreError> {
-    const SQL: &str = "SELECT monitor_id FROM monitor_states
-        WHERE organisation_id = $1 AND monitor_id > $2 ORDER BY monitor_id LIMIT 1 OFFSET $3";
+    const SQL: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT 1 OFFSET $3";
     let row = tx.fetch_optional(SQL, params![organisation_id, after, count - 1]).await?;
-    row.map(|row| row.get("monitor_id")).transpose()
+    row.map(|row| row.get("id")).transpose()
 }

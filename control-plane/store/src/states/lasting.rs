@@ -7,7 +7,7 @@ use hyperverge_control_core::correlation::StateRow;
 use hyperverge_control_core::evaluation::LastingOutage;
 use hyperverge_control_core::failure_rate::RecentChecks;
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// Replaces rows, each given before and after. It writes only four numbers if a failure has repeated.
@@ -61,6 +61,20 @@ pub async fn rows_in(
     let sql = crate::among!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3", "");
     let read = |row: &Row| Ok((row.get("monitor_id")?, read_row(row)?));
+    let rows = tx.fetch_as(sql, params![organisation_id, region_id, monitor_ids], read).await?;
+    Ok(rows.into_iter().collect())
+}
+
+/// Those of these monitors whose newest check in one region has failed, each with the revision of that check.
+pub async fn failing_in(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    region_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeSet<(Uuid, i64)>, StoreError> {
+    let sql = crate::among!(tx, "SELECT monitor_id, revision FROM region_states
+        WHERE organisation_id = $1 AND region_id = $2 AND failures > 0 AND monitor_id ", uuids "$3", "");
+    let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("revision")?));
     let rows = tx.fetch_as(sql, params![organisation_id, region_id, monitor_ids], read).await?;
     Ok(rows.into_iter().collect())
 }

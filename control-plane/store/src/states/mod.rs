@@ -11,6 +11,7 @@ mod overview;
 mod recent;
 mod regions;
 mod stamps;
+mod worst;
 
 use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
 use crate::{from_row, params};
@@ -24,13 +25,14 @@ pub use behind::{Behind, lag, show, shown_verdicts};
 pub use delays::delayed_until;
 pub use due::{due_for_evaluation, nth_after, unsteady};
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
-pub use lasting::{repeat_rows, rows_in};
+pub use lasting::{failing_in, repeat_rows, rows_in};
 pub(crate) use overview::phases;
 pub use overview::{MonitorRegions, RegionItem, monitor_regions, overview};
 pub use recent::{Outlook, recent, reconsider, set_outlooks};
 pub use regions::specs;
 pub use regions::watched;
 pub use stamps::{Stamp, stamps};
+pub use worst::{Position, Rank, Ranking};
 
 /// How many rows one statement writes.
 const ROWS: usize = 1_000;
@@ -49,8 +51,14 @@ pub async fn lock(
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
 ) -> Result<Vec<MonitorState>, StoreError> {
-    let locked = lock_with_outages(tx, organisation_id, monitor_ids, i64::MAX).await?;
-    Ok(locked.into_iter().map(|(state, _)| state).collect())
+    let plain = crate::among!(tx, "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until,
+            recovered_at, recheck
+        FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id");
+    let locking = crate::among!(tx, "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until,
+            recovered_at, recheck
+        FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id FOR UPDATE");
+    let sql = tx.for_update(plain, locking);
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
 }
 
 /// Like [`lock`], with the outages that only go on at `now`.
@@ -75,8 +83,9 @@ pub async fn verdicts(
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
 ) -> Result<BTreeMap<Uuid, MonitorState>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM monitor_states
-        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
+    let sql = crate::among!(tx, "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until,
+            recovered_at, recheck
+        FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter().map(|row| read_monitor(row).map(|state| (state.monitor_id, state))).collect()
 }

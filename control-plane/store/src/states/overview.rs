@@ -81,11 +81,7 @@ pub async fn overview(
     Ok(seen.collect())
 }
 
-fn items(
-    monitor: &WatchedMonitor,
-    newest: &mut BTreeMap<(Uuid, Uuid), NewestResult>,
-    now: i64,
-) -> Vec<RegionItem> {
+fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: i64) -> Vec<RegionItem> {
     let is_checked = monitor.seats.iter().any(|seat| seat.held.is_some());
     let stale_after_ms = Thresholds::of(&monitor.spec).stale_after_ms;
     monitor
@@ -94,7 +90,9 @@ fn items(
         .map(|seat| {
             let RegionView { region, region_id, state, since, reason, message } =
                 view(seat, stale_after_ms, now);
-            let last = region_id.and_then(|id| newest.remove(&(monitor.monitor_id, id)));
+            let last = region_id.and_then(|id| {
+                newest.remove(&(monitor.monitor_id, id, seat.held.as_ref()?.revision))
+            });
             RegionItem {
                 region,
                 state,
@@ -111,28 +109,28 @@ fn items(
         .collect()
 }
 
+/// By monitor, region and revision.
+type NewestResults = BTreeMap<(Uuid, Uuid, i64), NewestResult>;
+
 struct NewestResult {
     started_us: i64,
     phases: Phases,
     details: Option<Vec<u8>>,
 }
 
-/// The newest result of each current assignment. Each needs one read of an index.
+/// The newest result of each region.
 async fn newest_results(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitor_ids: &[Uuid],
-) -> Result<BTreeMap<(Uuid, Uuid), NewestResult>, StoreError> {
-    let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id,
+) -> Result<NewestResults, StoreError> {
+    let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, c.revision,
             c.due_us + c.late_us AS started_us, c.details, c.resolve_us, c.connect_us, c.tls_us,
             c.processing_us, c.transfer_us
-        FROM assignments a JOIN series s ON s.organisation_id = a.organisation_id
-                AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id
-            JOIN checks c ON c.series = s.id AND c.revision = a.revision AND c.burst_index >= 0
-                AND c.due_us = (SELECT n.due_us FROM checks n
-                    WHERE n.series = s.id AND n.revision = a.revision AND n.burst_index >= 0
-                    ORDER BY n.due_us DESC LIMIT 1)
-        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2",
+        FROM series s CROSS JOIN checks c
+        WHERE c.series = s.id AND c.burst_index >= 0 AND c.due_us = (SELECT n.due_us FROM checks n
+                WHERE n.series = s.id AND n.burst_index >= 0 ORDER BY n.due_us DESC LIMIT 1)
+            AND s.organisation_id = $1 AND s.monitor_id ", uuids "$2",
         " ORDER BY c.burst_index");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
     rows.iter()
@@ -142,7 +140,7 @@ async fn newest_results(
                 phases: phases(row)?,
                 details: row.get("details")?,
             };
-            Ok(((row.get("monitor_id")?, row.get("region_id")?), result))
+            Ok(((row.get("monitor_id")?, row.get("region_id")?, row.get("revision")?), result))
         })
         .collect()
 }

@@ -68,7 +68,7 @@ async fn the_newest_come_first_and_what_is_over_is_found() {
         let first = groups::open(&mut tx, organisation, 1).await.unwrap();
         assert_eq!(first[0].id, new.id);
         let member = incident(&mut tx, organisation, None).await;
-        groups::list(&mut tx, organisation, Some(old.id), vec![member]).await.unwrap();
+        groups::set_members(&mut tx, organisation, [(member, Some(old.id))].into()).await.unwrap();
         let announced = [(member, Announcement { at: 1, finding: Finding::Down })].into();
         incidents::announce(&mut tx, organisation, &announced).await.unwrap();
         let listed = incident(&mut tx, organisation, Some(new.id)).await;
@@ -83,7 +83,7 @@ async fn the_newest_come_first_and_what_is_over_is_found() {
         assert_eq!(first[0].id, member);
 
         // One that nobody was told of and nobody is in goes; what people were told of stays.
-        groups::list(&mut tx, organisation, None, vec![unnotified_one]).await.unwrap();
+        groups::set_members(&mut tx, organisation, [(unnotified_one, None)].into()).await.unwrap();
         let both = vec![new.id, unnotified.id];
         groups::close(&mut tx, organisation, both, 400).await.unwrap();
         let closed = groups::get(&mut tx, organisation, new.id).await.unwrap().unwrap();

@@ -8,22 +8,22 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
-use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_store::states::{self, Stamp};
+use hyperverge_control_store::states::{Position, Rank, Ranking};
 use uuid::Uuid;
 
-/// Where a monitor stands: by its state, by the newest failure, and by its id.
-type Position = (u8, i64, Uuid);
-
-fn position((id, stamp): (&Uuid, &Stamp)) -> Position {
-    match stamp.verdict {
-        _ if !stamp.is_enabled => (5, 0, *id),
-        Verdict::Down => (0, -stamp.since, *id),
-        Verdict::Degraded => (1, -stamp.since, *id),
-        Verdict::Unknown => (2, 0, *id),
-        Verdict::Up if stamp.scope.is_some() => (3, 0, *id),
-        Verdict::Up => (4, 0, *id),
+fn counts(ranks: Vec<(Rank, i64)>) -> types::BoardCounts {
+    let mut counts = types::BoardCounts::default();
+    for (rank, monitors) in ranks {
+        let count = match rank {
+            Rank::Down => &mut counts.down,
+            Rank::Degraded => &mut counts.degraded,
+            Rank::Unknown => &mut counts.unknown,
+            Rank::BelowQuorum | Rank::Up => &mut counts.up,
+            Rank::Paused => &mut counts.disabled,
+        };
+        *count += u32::try_from(monitors).unwrap_or(u32::MAX);
     }
+    counts
 }
 
 fn parse_position(key: &str) -> Option<Position> {
@@ -41,20 +41,16 @@ pub(super) async fn page(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Response, Problem> {
-    let (after, rows) = (query.after_key(parse_position)?, query.rows()? as usize);
+    let (after, rows) = (query.after_key(parse_position)?, query.rows()?);
     let mut tx = api.shared.store.read().await?;
     let around = Surroundings::read(&mut tx, caller.organisation).await?;
-    let stamps = states::stamps(&mut tx, caller.organisation).await?;
-    let mut counts = types::BoardCounts::default();
-    stamps.values().for_each(|stamp| counts.add(stamp.is_enabled, Some(stamp.verdict)));
-    let mut positions: Vec<Position> =
-        stamps.iter().map(position).filter(|it| Some(*it) > after).collect();
-    positions.sort_unstable();
-    positions.truncate(rows);
+    let ranking = Ranking::read(&mut tx, caller.organisation).await?;
+    let counts = counts(ranking.counts(&mut tx).await?);
+    let positions = ranking.page(&mut tx, after, rows).await?;
     let page = Paged::new(positions, &query, |(state, time, id)| format!("{state} {time} {id}"))?;
     let ids: Vec<Uuid> = page.0.items.iter().map(|(.., id)| *id).collect();
     let mut items = around.items(&mut tx, &ids).await?;
-    items.sort_by_cached_key(|item| stamps.get_key_value(&item.id).map(position));
+    items.sort_by_cached_key(|item| ids.iter().position(|id| *id == item.id));
     items.iter_mut().for_each(|item| item.held_until = around.held_until(item));
     let (regions, behind_seconds) = (around.regions, around.behind_seconds);
     Ok(page.respond(|types::Page { next_cursor, .. }| types::BoardPage {

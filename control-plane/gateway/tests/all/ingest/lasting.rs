@@ -46,7 +46,7 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
         for _ in 0..2 {
             see(&mut fleet, &all, Outcome::Fail).await;
         }
-        assert_eq!(sweep(&fleet, HOUR_MS).await, all);
+        assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "the change has looked ahead");
         see(&mut fleet, &all, Outcome::Fail).await;
         assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "another failure is no change");
         assert_eq!(sweep(&fleet, 0).await, all, "their agent is late");
@@ -69,6 +69,38 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
             ON r.monitor_id = m.monitor_id AND m.unchanged_until BETWEEN 1 AND r.observed_at + 3600000
             JOIN monitors s ON s.id = m.monitor_id AND s.revision = 1";
         assert_eq!(fleet.count(until_stale).await, 59, "all but the edited one");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn warning_and_record_wait_only_for_regions_that_have_begun_to_fail() {
+    const WAITING: &str =
+        "SELECT COUNT(*) AS n FROM page_intents WHERE due_at >= created_at + 60000";
+    const MARKS: &str =
+        "SELECT COUNT(*) AS n FROM outdated_records WHERE due_at >= marked_at + 60000";
+    on_both(async |store| {
+        let (mut fleet, mut all) = (Fleet::new(store, 3).await, Vec::new());
+        for number in 0..60 {
+            all.push(fleet.monitor(&format!("shop-{number}")).await);
+        }
+        fleet.execute(r#"UPDATE monitors SET open_spec = replace(open_spec, '"interval":"1s"', '"interval":"2m"')"#).await;
+        // The second region fails only 55 of them.
+        let mut report = async |region, failing, slot| {
+            let outcome = |place| if place < failing { Outcome::Fail } else { Outcome::Ok };
+            let rows = all.iter().enumerate().map(|(place, id)| row(*id, fleet.slot + slot, outcome(place)));
+            fleet.report(region, rows.collect()).await;
+            (fleet.count(WAITING).await, fleet.count(MARKS).await)
+        };
+        for (region, failing) in [(0, 0), (1, 0), (2, 0)] {
+            report(region, failing, 0).await;
+        }
+        for (region, failing) in [(0, 60), (1, 55), (2, 0)] {
+            report(region, failing, 1).await;
+        }
+        assert_eq!(report(0, 60, 2).await.0, 55);
+        assert_eq!(report(1, 55, 2).await, (55, 0), "an outage and its record do not wait");
+        assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM page_intents WHERE NOT quiet").await, 55);
     })
     .await;
 }

@@ -1,0 +1,104 @@
+//! Counts and sorts the monitors of the board within the database, so that only a page leaves it.
+
+use super::Behind;
+use crate::{Dialect, Row, StoreError, Tx, Value, params};
+use uuid::Uuid;
+
+/// What people see of a monitor, the worst first. The numbers are those of the SQL below, and of cursors.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Rank {
+    Down = 0,
+    Degraded = 1,
+    Unknown = 2,
+    /// Up, although some region fails.
+    BelowQuorum = 3,
+    Up = 4,
+    Paused = 5,
+}
+
+const RANKS: [Rank; 6] =
+    [Rank::Down, Rank::Degraded, Rank::Unknown, Rank::BelowQuorum, Rank::Up, Rank::Paused];
+
+/// Where a monitor stands: by its rank, by the negative time of its failure, and by its id.
+pub type Position = (i64, i64, Uuid);
+
+/// The monitors whose stored verdict is not what people see.
+#[derive(Debug)]
+pub struct Ranking {
+    organisation_id: Uuid,
+    paused: Vec<Uuid>,
+    behind: Vec<Uuid>,
+}
+
+/// Without a join, no plan depends on statistics.
+macro_rules! ranked {
+    ($tx:expr, $select:literal) => {
+        match $tx.dialect() {
+            Dialect::Postgres => ranked!("= ANY($2)", "= ANY($3)", $select),
+            Dialect::Sqlite => ranked!(
+                "IN (SELECT unhex(value) FROM json_each($2))",
+                "IN (SELECT unhex(value) FROM json_each($3))",
+                $select
+            ),
+        }
+    };
+    ($paused:literal, $behind:literal, $select:literal) => {
+        concat!(
+            "WITH ranked AS (SELECT monitor_id, since, CASE WHEN monitor_id ",
+            $paused,
+            " THEN 5 WHEN verdict = 'down' THEN 0 WHEN verdict = 'degraded' THEN 1
+                WHEN verdict <> 'up' OR monitor_id ",
+            $behind,
+            " THEN 2 WHEN scope IS NOT NULL THEN 3 ELSE 4 END AS place
+            FROM monitor_states WHERE organisation_id = $1) ",
+            $select
+        )
+    };
+}
+
+impl Ranking {
+    pub async fn read(tx: &mut Tx, organisation_id: Uuid) -> Result<Self, StoreError> {
+        const PAUSED: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND NOT enabled";
+        let paused = tx.fetch_as(PAUSED, params![organisation_id], |row| row.get("id")).await?;
+        let behind = Behind::read(tx, organisation_id, None).await?.monitor_ids();
+        Ok(Self { organisation_id, paused, behind })
+    }
+
+    /// How many monitors have each rank that occurs.
+    pub async fn counts(&self, tx: &mut Tx) -> Result<Vec<(Rank, i64)>, StoreError> {
+        let sql = ranked!(
+            tx,
+            "SELECT CAST(place AS BIGINT) AS rank, COUNT(*) AS n FROM ranked GROUP BY place"
+        );
+        let read = |row: &Row| Ok((row.get::<i64>("rank")?, row.get("n")?));
+        let counts = tx.fetch_as(sql, self.values(), read).await?;
+        let count = |rank: &Rank| {
+            counts.iter().find(|(it, _)| *it == *rank as i64).map(|(_, n)| (*rank, *n))
+        };
+        Ok(RANKS.iter().filter_map(count).collect())
+    }
+
+    /// The first monitors after the position `after`.
+    pub async fn page(
+        &self,
+        tx: &mut Tx,
+        after: Option<Position>,
+        limit: i64,
+    ) -> Result<Vec<Position>, StoreError> {
+        let sql = ranked!(
+            tx,
+            "SELECT * FROM (SELECT CAST(place AS BIGINT) AS rank, CASE WHEN place < 2 THEN -since ELSE 0 END AS age,
+                monitor_id FROM ranked) AS placed
+            WHERE $4 < 0 OR (rank, age, monitor_id) > ($4, $5, $6) ORDER BY rank, age, monitor_id LIMIT $7"
+        );
+        let (rank, age, id) = after.unwrap_or((-1, 0, Uuid::nil()));
+        let mut values = self.values();
+        values.extend(params![rank, age, id, limit]);
+        let read = |row: &Row| Ok((row.get("rank")?, row.get("age")?, row.get("monitor_id")?));
+        tx.fetch_as(sql, values, read).await
+    }
+
+    fn values(&self) -> Vec<Value> {
+        params![self.organisation_id, self.paused.clone(), self.behind.clone()]
+    }
+}
