@@ -3,6 +3,7 @@
 use crate::task::{Backlog, OnStop, Pause, Process, Task, TaskError};
 use futures_util::future::BoxFuture;
 use hyperverge_control_base::clock;
+use hyperverge_control_store::{Store, StoreError, states};
 use hyperverge_logging::error;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -11,6 +12,8 @@ use tokio::time::sleep;
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
 /// [`Pause::InLongBacklog`] begins after this much work without an end.
 const FULL_SPEED: Duration = Duration::from_secs(60);
+/// While results wait, its longest pause begins after this much.
+const BESIDE_RESULTS: Duration = Duration::from_secs(2);
 
 /// The wait between two rounds.
 #[derive(Debug, PartialEq, Eq)]
@@ -37,6 +40,12 @@ impl Task {
                 let Some(outcome) = outcome else { break };
                 let backlog = self.report(&process, outcome);
                 let mut wait = self.wait(backlog, began.elapsed(), &mut worked);
+                if let (Some(Backlog::CanWait), Pause::InLongBacklog(rest)) = (backlog, self.pause)
+                    && worked > BESIDE_RESULTS
+                    && is_catching_up(&process.shared.store).await.unwrap_or(false)
+                {
+                    wait.pause = rest.longest;
+                }
                 wait.pause += worker.take_pause();
                 if process.stop.run_until_cancelled(self.sleep(&process, wait)).await.is_none() {
                     break;
@@ -88,6 +97,12 @@ impl Task {
             None => sleep(wait.idle + MIN_INTERVAL).await,
         }
     }
+}
+
+async fn is_catching_up(store: &Store) -> Result<bool, StoreError> {
+    let mut tx = store.read().await?;
+    let now = tx.now().await?;
+    states::is_catching_up(&mut tx, now).await
 }
 
 #[cfg(test)]

@@ -71,7 +71,7 @@ tasks! {
     CORRELATOR = "correlator" every Duration::from_millis(500), Work::Worker(correlator::worker),
         signal: Some(|wake| &wake.correlator), lease_ms: 3_000;
     FOLLOW_UPS = "follow_ups" every seconds(1), rounds!(|it| correlator::follow_ups::round(&it.shared)),
-        pause: Pause::AfterRound(Rest { factor: 4, longest: seconds(15) });
+        lease_ms: 30_000, pause: Pause::AfterRound(Rest { factor: 4, longest: seconds(15) });
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
     LATENCY = "latency" every seconds(4), rounds!(|it| latency::round(&it.shared)),
         lease_ms: 30_000, pause: CATCHING_UP;

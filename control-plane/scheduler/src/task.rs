@@ -67,7 +67,7 @@ pub(crate) enum Pause {
     Never,
     /// The rest replaces the period if it is longer. A signal ends it.
     AfterRound(Rest),
-    /// The task rests between the rounds of a long backlog that can wait.
+    /// The task rests between the rounds of a long backlog that can wait, and longest while results wait.
     InLongBacklog(Rest),
 }
 

@@ -100,6 +100,8 @@ pub const LISTED_DIFFERING_MONITORS: usize = 50;
 
 /// If so many monitors are evaluated together, each waits for its next result, or until time changes it.
 pub const LARGE_OUTAGE: usize = 50;
+/// An outage is huge if more regions of monitors fail. The limits would then refuse nearly all extra checks.
+pub const HUGE_OUTAGE: i64 = 3_000;
 
 /// How long a secret manager has for one value.
 pub const SECRET_READ: Duration = Duration::from_secs(5);

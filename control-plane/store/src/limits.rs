@@ -145,3 +145,5 @@ pub const TRACE_QUEUE_MS: i64 = 120_000;
 pub const AGENT_INCIDENT_TRACES: i64 = 2;
 /// Open orders of one agent, with those of people.
 pub const AGENT_TRACES: i64 = 6;
+/// How long news of a large group that people know can wait for results, ms.
+pub const GROUP_NEWS_MS: i64 = 45_000;

@@ -1,13 +1,15 @@
 //! Compares the alerts that are marked: after an edit, or because a reminder or a step is due.
 //!
 //! It takes no lease, so a step of an escalation does not wait for that of a killed process. It decides
-//! without a lock, and then writes only if the incidents have no newer event.
+//! without a lock, and then writes only if the incidents have no newer event. Only in a huge outage does
+//! one replica work alone, because each would read all of its incidents.
 
 use super::alerts::{self, Request};
-use crate::limits::{MARKS_AT_ONCE, MARKS_IN_ROUND};
+use crate::limits::{HUGE_OUTAGE, MARKS_AT_ONCE, MARKS_IN_ROUND};
+use crate::table::FOLLOW_UPS;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::StoreError;
 use hyperverge_control_store::alerts::marks;
+use hyperverge_control_store::{StoreError, states};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -27,7 +29,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let mut failed = Ok(());
     for (organisation_id, mut incidents) in due {
         incidents.remove(&Uuid::nil());
-        while !incidents.is_empty() {
+        while !incidents.is_empty() && has_turn(shared, organisation_id).await? {
             let some = std::iter::from_fn(|| incidents.pop_first()).take(MARKS_AT_ONCE).collect();
             match settle(shared, organisation_id, some).await {
                 Ok(read) => incidents.retain(|id| !read.contains(id)),
@@ -36,6 +38,18 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         }
     }
     failed
+}
+
+async fn has_turn(shared: &Shared, organisation_id: Uuid) -> Result<bool, StoreError> {
+    let mut tx = shared.store.read().await?;
+    if !states::has_more_streaks_than(&mut tx, organisation_id, HUGE_OUTAGE).await? {
+        return Ok(true);
+    }
+    drop(tx);
+    let mut tx = shared.store.begin().await?;
+    let lease = FOLLOW_UPS.lease_of(&mut tx, organisation_id, shared.run).await?;
+    tx.commit().await?;
+    Ok(lease.is_some())
 }
 
 async fn marked(shared: &Shared) -> Result<BTreeMap<Uuid, BTreeSet<Uuid>>, StoreError> {

@@ -5,24 +5,25 @@ mod incidents;
 
 use crate::limits::{COMPACTED_AFTER, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARNED_SERIES};
 use crate::table::LATENCY;
+use hyperverge_control_base::clock;
 use hyperverge_control_core::latency::{Detector, Slowdown};
 use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::StoreError;
 use hyperverge_control_store::history::DATED_FROM_US;
 use hyperverge_control_store::latency::bands::{self, DueSeries};
 use hyperverge_control_store::latency::slowdowns;
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::results::{self, Direction, NewResult};
-use hyperverge_control_store::series::Series;
-use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-/// After this many steps, a round updates the incidents even if more series wait.
-const STEPS: usize = 20;
+/// After this time, a round updates the incidents even if more series wait.
+const ROUND: Duration = Duration::from_millis(500);
 
 /// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
 pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     let is_learning = shared.settings().latency.learn;
-    let mut steps = 0;
+    let began = clock::monotonic();
     loop {
         let mut tx = shared.store.begin().await?;
         let lease = LATENCY.lease(&mut tx, shared.run).await?;
@@ -34,8 +35,7 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
         if !due.is_empty() {
             learn(shared, &lease, due, is_learning, now).await?;
         }
-        steps += 1;
-        if !has_more || steps == STEPS {
+        if !has_more || began.elapsed() >= ROUND {
             incidents::update(shared, &lease).await?;
             return Ok(has_more);
         }
@@ -57,10 +57,22 @@ async fn learn(
     let new: Vec<_> = new.map(|it| (&it.series, DATED_FROM_US..=i64::MAX)).collect();
     let first = results::spans(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
     let mut first = first.into_iter();
+    let packed_until_us = now * 1_000 - COMPACTED_AFTER.as_micros() as i64;
+    let unread = |it: &DueSeries| Some((it.series.id, it.baseline.read_until_us? + 1));
+    let recent = due.iter().filter_map(unread).filter(|(_, from_us)| *from_us > packed_until_us);
+    let mut recent = results::timings_from(&mut tx, recent.collect()).await?;
     for mut series in due {
-        let checks = match series.baseline.read_until_us {
-            Some(read) => checks_after(&mut tx, &series.series, read, now).await?,
-            None => first.next().into_iter().flatten().rev().map(|check| check.row).collect(),
+        let checks: Vec<NewResult> = match (recent.remove(&series.series.id), unread(&series)) {
+            (Some(checks), _) => checks,
+            (None, Some((_, from_us))) => {
+                let (range, oldest) = (from_us..=i64::MAX, Direction::OldestFirst);
+                let checks =
+                    results::span(&mut tx, &series.series, range, oldest, LEARNED_CHECKS).await?;
+                checks.into_iter().map(|check| check.row).collect()
+            }
+            (None, None) => {
+                first.next().into_iter().flatten().rev().map(|check| check.row).collect()
+            }
         };
         visits.push((visit(&mut series, &checks, is_learning, now), series));
     }
@@ -104,18 +116,4 @@ fn visit(
         return (changed, bands::WHEN_LEARNING);
     }
     (changed, if has_more { now } else { baseline.next_visit(due.series.id, rule, now) })
-}
-
-async fn checks_after(
-    tx: &mut Tx,
-    series: &Series,
-    read_us: i64,
-    now: i64,
-) -> Result<Vec<NewResult>, StoreError> {
-    let range = read_us + 1..=i64::MAX;
-    if read_us >= now * 1_000 - COMPACTED_AFTER.as_micros() as i64 {
-        return results::timings(tx, series.id, &range).await;
-    }
-    let checks = results::span(tx, series, range, Direction::OldestFirst, LEARNED_CHECKS).await?;
-    Ok(checks.into_iter().map(|check| check.row).collect())
 }

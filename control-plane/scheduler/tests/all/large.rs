@@ -4,8 +4,10 @@ use crate::replay::{ApiScene, at};
 use hyperverge_control_api::limits::BOARD_MONITORS;
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
 use hyperverge_control_scheduler::limits::{COMPARED_MEMBERS, CORRELATED_BYSTANDERS};
-use hyperverge_control_store::limits::UNSAMPLED_MONITORS;
-use hyperverge_control_store::{agents, intents, samples};
+use hyperverge_control_store::alerts::marks;
+use hyperverge_control_store::limits::{GROUP_NEWS_MS, UNSAMPLED_MONITORS};
+use hyperverge_control_store::{agents, intents, params, samples};
+use hyperverge_protocol::wire::Lane;
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
@@ -37,7 +39,7 @@ async fn faulty_agent_of_a_sampled_organisation_notifies_nobody() {
         }
         let mut tx = scene.begin().await;
         // The others were checked half a minute ago, so the three failures are the newest checks.
-        let values = hyperverge_control_store::params![(tx.now().await.unwrap() - 30_000) % 60_000];
+        let values = params![(tx.now().await.unwrap() - 30_000) % 60_000];
         tx.execute("UPDATE assignments SET anchor_ms = $1", values).await.unwrap();
         scene.saw(&mut tx, &failing, &[1]).await;
         tx.commit().await.unwrap();
@@ -106,6 +108,36 @@ async fn recovery_while_the_correlator_reads_is_in_its_decision() {
         assert_eq!(scene.sent(0).await, ["hook resolved shop-0"]);
         let mut tx = scene.begin().await;
         assert_eq!(intents::waiting(&mut tx, scene.organisation(), 9).await.unwrap(), []);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn only_news_of_a_known_group_waits_for_a_backlog() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 1).await;
+        let all = many(&scene, "edge", 2 + i64::from(COMPARED_MEMBERS)).await;
+        let due = async |scene: &Scene, after_ms: i64, is_arriving: bool| {
+            let mut tx = scene.begin().await;
+            let now = tx.now().await.unwrap() + after_ms;
+            let behind = "UPDATE agents SET complete_through = 1";
+            let batch = "INSERT INTO agent_batches (organisation_id, agent_id, lane, number, payload_hash,
+                stored, duplicates, refused, received_at) SELECT organisation_id, id, $1, 1, public_key, 0, 0, 0, $2 FROM agents";
+            let lane = if is_arriving { Lane::Backlog } else { Lane::Live };
+            tx.execute(behind, params![]).await.unwrap();
+            tx.execute(batch, params![i64::from(i32::from(lane)), now]).await.unwrap();
+            marks::due(&mut tx, now, 9).await.unwrap().len()
+        };
+        let mut announce = async |monitors: &[Uuid]| {
+            scene.see(monitors, &[0]).await;
+            scene.everything_is_due().await;
+            correlator::round(&scene.fixture.shared, &mut scene.correlator).await.unwrap();
+            let counts = [due(&scene, 0, true).await, due(&scene, 0, false).await, due(&scene, GROUP_NEWS_MS + 1, true).await];
+            follow_ups::round(&scene.fixture.shared).await.unwrap();
+            counts
+        };
+        assert_eq!(announce(&all[1..]).await, [0, 0, 0], "its first message needs no mark");
+        assert_eq!(announce(&all[..1]).await, [0, 1, 1]);
     })
     .await;
 }
@@ -204,8 +236,7 @@ async fn monitor_whose_results_are_behind_is_not_up() {
             let now = tx.now().await.unwrap();
             let sql =
                 "UPDATE agents SET complete_through = $1, last_heartbeat_at = $1 WHERE id = $2";
-            let values =
-                hyperverge_control_store::params![now - 600_000, asked.scene.seat(region).1];
+            let values = params![now - 600_000, asked.scene.seat(region).1];
             tx.execute(sql, values).await.unwrap();
             tx.commit().await.unwrap();
             let page = asked.get("board/page").await;

@@ -65,7 +65,7 @@ pub fn evaluate_locked(
 }
 
 /// Like [`evaluate`], and asks the regions of those monitors that are due to be checked again. Also
-/// returns how many rounds of checks it has asked for.
+/// returns how many rounds of checks it has asked for. Monitors that are locked stay due for the next call.
 pub fn evaluate_and_recheck(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -74,7 +74,7 @@ pub fn evaluate_and_recheck(
     now: i64,
 ) -> BoxFuture<'_, Result<(EvaluationSummary, u64), StoreError>> {
     Box::pin(async move {
-        let locked = states::lock(tx, organisation_id, monitor_ids).await?;
+        let locked = states::lock_free(tx, organisation_id, monitor_ids).await?;
         let mut monitors = load(tx, organisation_id, locked).await?;
         let size = large::OutageSize::read(tx, organisation_id, &monitors, now).await?;
         for monitor in &mut monitors {

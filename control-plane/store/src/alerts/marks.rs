@@ -2,7 +2,8 @@
 //!
 //! A mark never changes. A comparison deletes only those that it read before the state, so none is lost.
 
-use crate::{Row, StoreError, Tx, listed_id, rows_text};
+use crate::limits::GROUP_NEWS_MS;
+use crate::{Row, StoreError, Tx, listed_id, rows_text, states};
 use crate::{from_row, params};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::paging::Mark;
@@ -61,12 +62,21 @@ pub async fn spread(tx: &mut Tx, organisation_id: Uuid) -> Result<(), StoreError
 
 /// The incidents to compare at `now`, each with its organisation: those with a mark that is due, and those
 /// that an older version announced. Those with a time come first, such as a step of an escalation.
+///
+/// While results wait, so does news of a group that people know. One comparison then covers more of it.
 pub async fn due(tx: &mut Tx, now: i64, limit: i64) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
-    const MARKED: &str = "SELECT organisation_id, incident_id FROM alert_marks
-        WHERE due_at <= $1 ORDER BY due_at DESC LIMIT $2";
+    const MARKED: &str = "SELECT organisation_id, incident_id FROM alert_marks m
+        WHERE due_at <= $1 AND CASE WHEN announced_since BETWEEN $3 AND $1
+            THEN (SELECT 1 FROM incidents i CROSS JOIN incident_groups g
+                WHERE i.organisation_id = m.organisation_id AND i.id = m.incident_id
+                    AND g.organisation_id = i.organisation_id AND g.id = i.group_id AND g.paged) IS NULL
+            ELSE TRUE END
+        ORDER BY due_at DESC LIMIT $2";
     const OLDER: &str = "SELECT organisation_id, id AS incident_id FROM incidents
         WHERE resolved_at IS NULL AND announced_at IS NULL AND (paged OR told_quietly) LIMIT $1";
-    let mut rows = tx.fetch_all(MARKED, params![now, limit]).await?;
+    let waits_from =
+        if states::is_catching_up(tx, now).await? { now - GROUP_NEWS_MS } else { i64::MAX };
+    let mut rows = tx.fetch_all(MARKED, params![now, limit, waits_from]).await?;
     rows.extend(tx.fetch_all(OLDER, params![limit]).await?);
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
 }

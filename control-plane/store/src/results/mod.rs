@@ -41,7 +41,7 @@ pub(crate) use recent::recent;
 pub use search::{Found, search};
 pub use span::{Direction, count, latest, span};
 pub use spans::{SeriesRange, spans};
-pub use timings::timings;
+pub use timings::{timings, timings_from};
 
 /// Where a batch came from. Everything but `complete_through` is verified, and not taken from the
 /// batch.

@@ -2,11 +2,27 @@
 
 use super::NewResult;
 use crate::params;
-use crate::{StoreError, Tx, gather, gathered};
+use crate::{Dialect, StoreError, Tx, gather, gathered, rows_text};
+use serde_json::json;
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 type Optional = Option<i64>;
-type TimingRow = (i64, i64, i64, i64, Optional, Optional, Optional, Optional, Optional, Optional);
+type TimingRow =
+    (i64, i64, i64, i64, Optional, Optional, Optional, Optional, Optional, Optional, i64);
+
+macro_rules! select {
+    ($tx:expr, $from:literal) => {
+        gathered!(
+            $tx,
+            "due_us, revision, outcome, total_us, resolve_us, connect_us, tls_us, processing_us,
+            transfer_us, certificate_expires_s, k.series",
+            bytes [],
+            uuids [],
+            $from
+        )
+    };
+}
 
 /// The scheduled checks of a series that were due in `range` (µs) and are not packed, in order.
 /// Columns that neither a chart nor a band needs are empty.
@@ -15,18 +31,44 @@ pub async fn timings(
     series: i64,
     range: &RangeInclusive<i64>,
 ) -> Result<Vec<NewResult>, StoreError> {
-    let sql = gathered!(
+    let sql = select!(
         tx,
-        "due_us, revision, outcome, total_us, resolve_us, connect_us, tls_us, processing_us,
-        transfer_us, certificate_expires_s",
-        bytes [],
-        uuids [],
-        "FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index = 0"
+        "FROM checks k WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index = 0"
     );
     let mut rows: Vec<TimingRow> =
         gather(tx, sql, params![series, *range.start(), *range.end()]).await?;
     rows.sort_unstable_by_key(|row| row.0);
-    let result = |row: TimingRow| NewResult {
+    Ok(rows.into_iter().map(result).collect())
+}
+
+/// Like [`timings`], for each of these series from its own time on. The answer has all of them.
+pub async fn timings_from(
+    tx: &mut Tx,
+    from_us: BTreeMap<i64, i64>,
+) -> Result<BTreeMap<i64, Vec<NewResult>>, StoreError> {
+    let mut found: BTreeMap<i64, Vec<NewResult>> =
+        from_us.keys().map(|id| (*id, Vec::new())).collect();
+    if found.is_empty() {
+        return Ok(found);
+    }
+    // OFFSET keeps PostgreSQL from joining the whole table.
+    let sql = match tx.dialect() {
+        Dialect::Sqlite => select!(tx, "FROM json_each($1) l CROSS JOIN checks k
+            WHERE k.series = l.value ->> 'series' AND due_us >= l.value ->> 'from_us' AND burst_index = 0"),
+        Dialect::Postgres => select!(tx, "FROM jsonb_to_recordset(CAST($1 AS jsonb)) AS l(series bigint, from_us bigint),
+            LATERAL (SELECT * FROM checks WHERE series = l.series AND due_us >= l.from_us AND burst_index = 0 OFFSET 0) k"),
+    };
+    let list = rows_text(
+        from_us.iter().map(|(series, from_us)| json!({ "series": series, "from_us": from_us })),
+    );
+    let mut rows: Vec<TimingRow> = gather(tx, sql, params![list]).await?;
+    rows.sort_unstable_by_key(|row| row.0);
+    rows.into_iter().for_each(|row| found.entry(row.10).or_default().push(result(row)));
+    Ok(found)
+}
+
+fn result(row: TimingRow) -> NewResult {
+    NewResult {
         due_us: row.0,
         revision: row.1,
         outcome: row.2,
@@ -38,6 +80,5 @@ pub async fn timings(
         transfer_us: row.8,
         certificate_expires_s: row.9,
         ..NewResult::default()
-    };
-    Ok(rows.into_iter().map(result).collect())
+    }
 }

@@ -1,4 +1,4 @@
-//! Finds until when the results of monitors were only delayed, and not missing.
+//! Finds whether results are delayed, and until when those of monitors were only delayed and not missing.
 
 use crate::params;
 use crate::{StoreError, Tx, presence};
@@ -7,6 +7,21 @@ use hyperverge_control_core::record::LATE_AFTER_MS;
 use hyperverge_protocol::wire::Lane;
 use std::collections::BTreeMap;
 use uuid::Uuid;
+
+/// A backlog is arriving if its newest batch is younger than this, and its agent is further behind, ms.
+const ARRIVING_MS: i64 = 10_000;
+
+/// Whether results wait for the database, because an agent of any organisation is sending a backlog.
+/// Work that can wait leaves the time to them. A lag alone may come from one slow check.
+pub async fn is_catching_up(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+    const SQL: &str =
+        "SELECT 1 AS n FROM agents g WHERE g.state = 'enrolled' AND g.complete_through < $1
+        AND $1 < (SELECT b.received_at FROM agent_batches b
+            WHERE b.organisation_id = g.organisation_id AND b.agent_id = g.id AND b.lane = $2
+            ORDER BY b.number DESC LIMIT 1) LIMIT 1";
+    let lane = i64::from(i32::from(Lane::Backlog));
+    Ok(tx.fetch_optional(SQL, params![now - ARRIVING_MS, lane]).await?.is_some())
+}
 
 /// For each monitor, when the gateways began to listen, or when an agent of it that is still behind
 /// last sent a part of its backlog, whichever is later.

@@ -101,3 +101,14 @@ pub async fn nth_after(
     let row = tx.fetch_optional(SQL, params![organisation_id, after, count - 1]).await?;
     row.map(|row| row.get("id")).transpose()
 }
+
+/// Whether more than `count` regions of monitors fail or recover.
+pub async fn has_more_streaks_than(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    count: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT 1 AS n FROM region_states
+        WHERE organisation_id = $1 AND streak_began IS NOT NULL LIMIT 1 OFFSET $2";
+    Ok(tx.fetch_optional(SQL, params![organisation_id, count]).await?.is_some())
+}

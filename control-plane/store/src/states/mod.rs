@@ -13,7 +13,7 @@ mod regions;
 mod stamps;
 mod worst;
 
-use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
+use super::{Dialect, Row, StoreError, Tx, json_text, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{ConfirmationMarks, Scope, StateRow};
 use hyperverge_control_core::evaluation::LastingOutage;
@@ -22,8 +22,8 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 pub use behind::{Behind, lag, show, shown_verdicts};
-pub use delays::delayed_until;
-pub use due::{due_for_evaluation, nth_after, unsteady};
+pub use delays::{delayed_until, is_catching_up};
+pub use due::{due_for_evaluation, has_more_streaks_than, nth_after, unsteady};
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
 pub use lasting::{failing_in, repeat_rows, rows_in};
 pub(crate) use overview::phases;
@@ -44,6 +44,22 @@ pub struct Place {
     pub region_id: Uuid,
 }
 
+/// Reads the verdicts of the monitors `$2` in the order of their ids. Only PostgreSQL gets the `lock`.
+macro_rules! select {
+    ($tx:expr, $lock:literal) => {
+        match $tx.dialect() {
+            Dialect::Sqlite => select!("IN (SELECT unhex(value) FROM json_each($2))" ""),
+            Dialect::Postgres => select!("= ANY($2)" $lock),
+        }
+    };
+    ($among:literal $lock:literal) => {
+        concat!(
+            "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until, recovered_at, recheck
+            FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", $among, " ORDER BY monitor_id", $lock
+        )
+    };
+}
+
 /// Locks these monitors' verdicts until the commit, always in the same order, so that two
 /// transactions cannot deadlock.
 pub async fn lock(
@@ -51,13 +67,18 @@ pub async fn lock(
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
 ) -> Result<Vec<MonitorState>, StoreError> {
-    let plain = crate::among!(tx, "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until,
-            recovered_at, recheck
-        FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id");
-    let locking = crate::among!(tx, "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until,
-            recovered_at, recheck
-        FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id FOR UPDATE");
-    let sql = tx.for_update(plain, locking);
+    let sql = select!(tx, " FOR UPDATE");
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
+}
+
+/// Like [`lock`], but leaves out the monitors that another transaction has locked. A wait for one
+/// would keep the others locked, and results would wait for those.
+pub async fn lock_free(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<MonitorState>, StoreError> {
+    let sql = select!(tx, " FOR UPDATE SKIP LOCKED");
     tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
 }
 
@@ -83,9 +104,7 @@ pub async fn verdicts(
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
 ) -> Result<BTreeMap<Uuid, MonitorState>, StoreError> {
-    let sql = crate::among!(tx, "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until,
-            recovered_at, recheck
-        FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
+    let sql = select!(tx, "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter().map(|row| read_monitor(row).map(|state| (state.monitor_id, state))).collect()
 }

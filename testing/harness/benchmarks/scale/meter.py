@@ -18,6 +18,7 @@ from .usage import cpu_seconds, peak_megabytes, seconds_of, written_bytes
 READS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
 # The console asks for changes of the board this often.
 ASK_EVERY = 2
+LAG_EVERY = 5
 COMPLETE_THROUGH = "SELECT coalesce(min(complete_through), 0) FROM agents"
 
 
@@ -28,7 +29,7 @@ class Phase:
     slowest: float
     first_page: float
     bytes_per_second: float
-    # At its end, in seconds.
+    # The longest, in seconds.
     lag: float
 
 
@@ -69,7 +70,10 @@ class Meter:
         before, began, self.board = self.cpu_seconds(), time.monotonic(), "board"
         written = written_bytes(self.replicas, self.postgres)
         waits: dict[str, list[float]] = defaultdict(list)
+        lags: list[float] = []
         while time.monotonic() - began < seconds and not until():
+            if time.monotonic() - began >= LAG_EVERY * len(lags):
+                lags.append(self.lag())
             for request, waited in (self.ask() if asks else {}).items():
                 waits[request].append(waited)
             sleep(ASK_EVERY if asks else pause)
@@ -79,9 +83,10 @@ class Meter:
         used = f"{sum(cores):.1%} of a core ({' + '.join(f'{one:.1%}' for one in cores)}), {self.megabytes()} MB"
         rate = (written_bytes(self.replicas, self.postgres) - written) / max(took, pause)
         used += f", writes {rate / 1000:.0f} KB/s"
-        print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications, {self.lag():.0f} s behind", flush=True)
+        lag = max([*lags, self.lag()])
+        print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications, up to {lag:.0f} s behind", flush=True)
         if waits:
             print("  median/slowest s:", ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()), flush=True)
         if self.profile:
             print(self.profile.report(), flush=True)
-        return Phase(took, sum(cores), max(map(max, waits.values()), default=0), max(waits["first page"], default=0), rate, self.lag())
+        return Phase(took, sum(cores), max(map(max, waits.values()), default=0), max(waits["first page"], default=0), rate, lag)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 LOG_LEVEL = "info,transactions=trace"
-PRINTED = 16
+PRINTED = 24
 SQL_CHARACTERS = 150
 # Many statements begin with the same list of rows.
 LISTED = re.compile(r"WITH listed AS .*?(json_each\(\$\d+\)\)| AS r\(.*?\)\)) ")

@@ -39,7 +39,12 @@ impl Reader {
         let (now, regions) = (around.now, around.regions.clone());
         let stamps = states::stamps(&mut tx, organisation).await?;
         let (count, age) = (stamps.len().max(1), Duration::from_millis(now.abs_diff(self.at)));
-        let turn = if regions == self.regions { unchanged_to_read(count, age) } else { count };
+        let leaves_time = count > BOARD_FULL_SPEED && states::is_catching_up(&mut tx, now).await?;
+        let turn = match (regions == self.regions, leaves_time) {
+            (false, _) => count,
+            (true, true) => 0,
+            (true, false) => unchanged_to_read(count, age),
+        };
         let is_next = |place: usize| (place + count - self.next % count) % count < turn;
         let due = stamps.iter().enumerate();
         let due = due
@@ -49,7 +54,8 @@ impl Reader {
         // A monitor that changes meanwhile gets another stamp, so the next reading has it again.
         let page = |ids| items(store, &around, ids);
         let pages: Vec<_> = due.chunks(BOARD_MONITORS).map(page).collect();
-        let items = stream::iter(pages).buffer_unordered(BOARD_READERS).try_concat().await?;
+        let readers = if leaves_time { 1 } else { BOARD_READERS };
+        let items = stream::iter(pages).buffer_unordered(readers).try_concat().await?;
         let gone = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
         *self = Self { at: now, regions, stamps, next: (self.next + turn) % count };
         Ok(Reading { around, items, gone })

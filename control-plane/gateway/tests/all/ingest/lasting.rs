@@ -3,8 +3,8 @@
 use super::fleet::{Fleet, row};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_services::evaluation::evaluate_and_recheck;
-use hyperverge_control_store::monitors;
 use hyperverge_control_store::states::{self, Outlook};
+use hyperverge_control_store::{Dialect, monitors};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 use uuid::Uuid;
@@ -168,6 +168,24 @@ async fn repeated_failure_does_not_read_its_monitor() {
         tx.commit().await.unwrap();
         see(&mut fleet, &shop, Outcome::Fail).await;
         assert_eq!(fleet.count("SELECT failures AS n FROM region_states").await, 6);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn sweep_leaves_out_a_monitor_that_results_have_locked() {
+    on_both(async |store| {
+        let fleet = Fleet::new(store, 1).await;
+        let both = vec![fleet.monitor("locked").await, fleet.monitor("free").await];
+        let store = &fleet.shared.store;
+        let mut ingest = store.begin().await.unwrap();
+        states::lock(&mut ingest, fleet.organisation, both[..1].to_vec()).await.unwrap();
+        // SQLite has only one writer.
+        let held = (store.dialect() == Dialect::Postgres).then_some(ingest);
+        let mut tx = store.begin().await.unwrap();
+        let locked = states::lock_free(&mut tx, fleet.organisation, both.clone()).await.unwrap();
+        let locked: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
+        assert_eq!(locked, both[usize::from(held.is_some())..]);
     })
     .await;
 }
