@@ -4,8 +4,8 @@ use super::backlog::is_catching_up;
 use super::restart::{keeps_incident, was_edited};
 use super::state::next_state;
 use super::{
-    FailureStreak, MonitorChanges, MonitorSnapshot, Outdated, RegionReports, WatchedMonitor,
-    count_for_rate, count_reports,
+    FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, Outdated, RegionReports,
+    WatchedMonitor, count_for_rate, count_reports,
 };
 use crate::correlation::{
     Evaluation, NoVote, RegionState, Scope, Thresholds, Verdict, is_inconclusive,
@@ -93,6 +93,24 @@ pub(super) fn evaluate_for(
             open.is_above_warning || (open.is_outage() && input.evaluation.scope.is_some())
         });
     }
+    mark_record(snapshot, &next, &mut changes, now);
+    if next != *state {
+        next.generation = state.generation + 1;
+        changes.state = Some(next);
+    }
+    changes.input = Some(input);
+    changes.change = change;
+    changes
+}
+
+/// Adds since when the record must be computed again.
+fn mark_record(
+    snapshot: &MonitorSnapshot,
+    next: &MonitorState,
+    changes: &mut MonitorChanges,
+    now: i64,
+) {
+    let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
     let changed = (next.verdict != state.verdict).then_some(next.since);
     // The record may show an earlier end, or several outages.
     let resolved = incident.as_ref().zip(changes.recovered_at);
@@ -108,13 +126,6 @@ pub(super) fn evaluate_for(
         let from = open.started_at.max(now - RECHECKED_MS);
         changes.outdated = Outdated { from, is_late: true }.and(changes.outdated);
     }
-    if next != *state {
-        next.generation = state.generation + 1;
-        changes.state = Some(next);
-    }
-    changes.input = Some(input);
-    changes.change = change;
-    changes
 }
 
 /// Whether an incident that nobody knows would resolve while another region has begun to fail. One

@@ -54,8 +54,7 @@ impl Reader {
         // A monitor that changes meanwhile gets another stamp, so the next reading has it again.
         let page = |ids| items(store, &around, ids);
         let pages: Vec<_> = due.chunks(BOARD_MONITORS).map(page).collect();
-        let readers = if leaves_time { 1 } else { BOARD_READERS };
-        let items = stream::iter(pages).buffer_unordered(readers).try_concat().await?;
+        let items = stream::iter(pages).buffer_unordered(BOARD_READERS).try_concat().await?;
         let gone = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
         *self = Self { at: now, regions, stamps, next: (self.next + turn) % count };
         Ok(Reading { around, items, gone })
