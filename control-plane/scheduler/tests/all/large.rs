@@ -115,7 +115,7 @@ async fn recovery_while_the_correlator_reads_is_in_its_decision() {
 #[tokio::test]
 async fn only_news_of_a_known_group_waits_for_a_backlog() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
+        let mut scene = Scene::new(store, 3).await;
         let all = many(&scene, "edge", 2 + i64::from(COMPARED_MEMBERS)).await;
         let due = async |scene: &Scene, after_ms: i64, is_arriving: bool| {
             let mut tx = scene.begin().await;
@@ -129,7 +129,7 @@ async fn only_news_of_a_known_group_waits_for_a_backlog() {
             marks::due(&mut tx, now, 9).await.unwrap().len()
         };
         let mut announce = async |monitors: &[Uuid]| {
-            scene.see(monitors, &[0]).await;
+            scene.see(monitors, EVERYWHERE).await;
             scene.everything_is_due().await;
             correlator::round(&scene.fixture.shared, &mut scene.correlator).await.unwrap();
             let counts = [due(&scene, 0, true).await, due(&scene, 0, false).await, due(&scene, GROUP_NEWS_MS + 1, true).await];
