@@ -12,7 +12,7 @@ use tokio::time::sleep;
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
 /// [`Pause::InLongBacklog`] begins after this much work without an end.
 const FULL_SPEED: Duration = Duration::from_secs(60);
-/// While results wait, its longest pause begins after this much.
+/// While results wait, such a task takes its longest pause after this much work.
 const BESIDE_RESULTS: Duration = Duration::from_secs(2);
 
 /// The wait between two rounds.

@@ -1,6 +1,6 @@
 //! Compares the alerts that are marked: after an edit, or because a reminder or a step is due.
 //!
-//! It takes no lease, so a step of an escalation does not wait for that of a killed process. It decides
+//! It usually takes no lease, so a step of an escalation does not wait for that of a killed process. It decides
 //! without a lock, and then writes only if the incidents have no newer event. Only in a huge outage does
 //! one replica work alone, because each would read all of its incidents.
 

@@ -4,8 +4,8 @@
 //!
 //! 1. `trust.rs` finds agents that fail what others see healthy. Their monitors are evaluated again
 //!    before anybody is notified.
-//! 2. `announce.rs` decides about the intents that are due, from what `load.rs` reads and
-//!    `lock.rs` locks.
+//! 2. `announce.rs` decides about the intents that are due. `load.rs` reads them, and `lock.rs`
+//!    then locks their monitors.
 //! 3. `alerts.rs` compares the alerts of these incidents, and stores the deliveries.
 //!
 //! Locks are taken in the same order as everywhere: the lease, agents, monitors by id. After that,
@@ -206,7 +206,7 @@ pub async fn settle(
     trust::write_votes(&mut tx, organisation_id, &compared, now).await?;
     let mut locked = Vec::new();
     if !compared.affected.is_empty() {
-        // Together with those of the announcements, because monitors are locked in one order.
+        // Lock the monitors of waiting incidents too. A second, later lock could deadlock.
         let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
         let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
         monitors.extend(&compared.affected);

@@ -8,7 +8,7 @@ use hyperverge_protocol::wire::Lane;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// A backlog is arriving if its newest batch is younger than this, and its agent is further behind, ms.
+/// A backlog is arriving if its newest batch is younger than this, ms. Its agent must be behind by more than this.
 const ARRIVING_MS: i64 = 10_000;
 
 /// Whether results wait for the database, because an agent of any organisation is sending a backlog.
