@@ -24,6 +24,15 @@ struct Wait {
     idle: Duration,
 }
 
+/// How a round has ended.
+#[derive(Debug, Clone, Copy)]
+struct Round {
+    /// `None` after a failure.
+    backlog: Option<Backlog>,
+    took: Duration,
+    results_wait: bool,
+}
+
 impl Task {
     /// Runs a round at once, on every signal and every period, until the process stops.
     pub fn run(&'static self, process: Process) -> BoxFuture<'static, ()> {
@@ -39,13 +48,10 @@ impl Task {
                 };
                 let Some(outcome) = outcome else { break };
                 let backlog = self.report(&process, outcome);
-                let mut wait = self.wait(backlog, began.elapsed(), &mut worked);
-                if let (Some(Backlog::CanWait), Pause::InLongBacklog(rest)) = (backlog, self.pause)
-                    && worked > BESIDE_RESULTS
-                    && is_catching_up(&process.shared.store).await.unwrap_or(false)
-                {
-                    wait.pause = rest.longest;
-                }
+                let took = began.elapsed();
+                let results_wait = self.yields_to_results(backlog)
+                    && is_catching_up(&process.shared.store).await.unwrap_or(false);
+                let mut wait = self.wait(Round { backlog, took, results_wait }, &mut worked);
                 wait.pause += worker.take_pause();
                 if process.stop.run_until_cancelled(self.sleep(&process, wait)).await.is_none() {
                     break;
@@ -70,14 +76,23 @@ impl Task {
         outcome.ok()
     }
 
+    fn yields_to_results(&self, backlog: Option<Backlog>) -> bool {
+        matches!((backlog, self.pause), (Some(Backlog::CanWait), Pause::InLongBacklog(_)))
+    }
+
     /// `worked` sums up the rounds since the backlog was last empty.
-    fn wait(&self, backlog: Option<Backlog>, took: Duration, worked: &mut Duration) -> Wait {
+    fn wait(&self, Round { backlog, took, results_wait }: Round, worked: &mut Duration) -> Wait {
         let idle = |idle| Wait { pause: Duration::ZERO, idle };
         let Some(backlog) = backlog else { return idle(self.period) };
         *worked = if backlog == Backlog::Empty { Duration::ZERO } else { *worked + took };
         match (backlog, self.pause) {
             (Backlog::Empty, Pause::AfterRound(rest)) => idle(rest.after(took).max(self.period)),
             (Backlog::Empty, _) => idle(self.period),
+            (Backlog::CanWait, Pause::InLongBacklog(rest))
+                if results_wait && *worked > BESIDE_RESULTS =>
+            {
+                Wait { pause: rest.longest, idle: Duration::ZERO }
+            }
             (Backlog::CanWait, Pause::InLongBacklog(rest)) if *worked > FULL_SPEED => {
                 Wait { pause: rest.after(took), idle: Duration::ZERO }
             }
@@ -112,7 +127,8 @@ mod tests {
 
     /// The pause and the idle time after a round, in seconds.
     fn wait(task: &Task, backlog: Option<Backlog>, took: u64, worked: &mut Duration) -> (u64, u64) {
-        let wait = task.wait(backlog, Duration::from_secs(took), worked);
+        let wait = task
+            .wait(Round { backlog, took: Duration::from_secs(took), results_wait: false }, worked);
         (wait.pause.as_secs(), wait.idle.as_secs())
     }
 
@@ -133,6 +149,17 @@ mod tests {
         assert_eq!(after(Backlog::Urgent, 5), (0, 0));
         assert_eq!(after(Backlog::Empty, 5), (0, 1));
         assert_eq!(after(Backlog::CanWait, 5), (0, 0), "a new backlog starts at full speed");
+    }
+
+    #[test]
+    fn backlog_that_can_wait_leaves_its_time_to_results() {
+        let mut worked = Duration::ZERO;
+        let mut pause_after = |backlog| {
+            let round = Round { backlog: Some(backlog), took: BESIDE_RESULTS, results_wait: true };
+            RECORD.wait(round, &mut worked).pause.as_secs()
+        };
+        let backlogs = [Backlog::CanWait, Backlog::CanWait, Backlog::Urgent, Backlog::Empty];
+        assert_eq!(backlogs.map(&mut pause_after), [0, 10, 0, 0]);
     }
 
     #[test]

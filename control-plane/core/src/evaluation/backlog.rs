@@ -4,7 +4,7 @@ use super::MonitorSnapshot;
 use crate::correlation::{BEHIND_MS, Evaluation, RegionState, RegionView, Verdict};
 
 /// A backlog is still arriving if its newest batch is younger than this, ms.
-const ARRIVING_MS: i64 = 10_000;
+pub const ARRIVING_MS: i64 = 10_000;
 
 /// Whether an unknown monitor would be up only by results that newer ones are about to follow.
 /// The end of an outage is left to the record, which its notification waits for.

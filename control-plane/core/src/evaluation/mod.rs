@@ -30,6 +30,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::sync::Arc;
 use uuid::Uuid;
 
+pub use backlog::ARRIVING_MS;
 pub use confirm::{
     ConfirmationBudget, ConfirmationTarget, Confirmations, NewConfirmation, SkippedConfirmation,
     confirm,

@@ -13,9 +13,9 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 use uuid::Uuid;
 
-const EVERYWHERE: &[usize] = &[0, 1, 2];
+pub(crate) const EVERYWHERE: &[usize] = &[0, 1, 2];
 
-async fn many(scene: &Scene, host: &str, count: i64) -> Vec<Uuid> {
+pub(crate) async fn many(scene: &Scene, host: &str, count: i64) -> Vec<Uuid> {
     let (mut tx, mut all) = (scene.begin().await, Vec::new());
     for number in 0..count {
         all.push(

@@ -13,6 +13,7 @@ mod correlator;
 mod drawn_alerts;
 mod evidence;
 mod follow_ups;
+mod huge;
 mod large;
 mod latency;
 mod liveness;

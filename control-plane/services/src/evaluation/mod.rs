@@ -74,7 +74,7 @@ pub fn evaluate_and_recheck(
     now: i64,
 ) -> BoxFuture<'_, Result<(EvaluationSummary, u64), StoreError>> {
     Box::pin(async move {
-        let locked = states::lock_free(tx, organisation_id, monitor_ids).await?;
+        let locked = states::lock_available(tx, organisation_id, monitor_ids).await?;
         let mut monitors = load(tx, organisation_id, locked).await?;
         let size = large::OutageSize::read(tx, organisation_id, &monitors, now).await?;
         for monitor in &mut monitors {

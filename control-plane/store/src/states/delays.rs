@@ -2,14 +2,12 @@
 
 use crate::params;
 use crate::{StoreError, Tx, presence};
+use hyperverge_control_core::evaluation::ARRIVING_MS;
 use hyperverge_control_core::liveness::listening_since;
 use hyperverge_control_core::record::LATE_AFTER_MS;
 use hyperverge_protocol::wire::Lane;
 use std::collections::BTreeMap;
 use uuid::Uuid;
-
-/// A backlog is arriving if its newest batch is younger than this, ms. Its agent must be behind by more than this.
-const ARRIVING_MS: i64 = 10_000;
 
 /// Whether results wait for the database, because an agent of any organisation is sending a backlog.
 /// Work that can wait leaves the time to them. A lag alone may come from one slow check.

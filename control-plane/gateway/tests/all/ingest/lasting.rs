@@ -183,7 +183,8 @@ async fn sweep_leaves_out_a_monitor_that_results_have_locked() {
         // SQLite has only one writer.
         let held = (store.dialect() == Dialect::Postgres).then_some(ingest);
         let mut tx = store.begin().await.unwrap();
-        let locked = states::lock_free(&mut tx, fleet.organisation, both.clone()).await.unwrap();
+        let locked =
+            states::lock_available(&mut tx, fleet.organisation, both.clone()).await.unwrap();
         let locked: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
         assert_eq!(locked, both[usize::from(held.is_some())..]);
     })

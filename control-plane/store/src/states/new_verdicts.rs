@@ -1,0 +1,77 @@
+//! Writes new verdicts of monitors, also into their record.
+
+use super::{MonitorState, ROWS};
+use crate::{StoreError, Tx, json_text, listed_id, params, rows_text};
+use hyperverge_control_core::correlation::Scope;
+use serde_json::json;
+use uuid::Uuid;
+
+/// Writes a locked monitor's new verdict.
+pub async fn set_verdict(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    state: &MonitorState,
+) -> Result<(), StoreError> {
+    set_verdicts(tx, organisation_id, std::slice::from_ref(state)).await
+}
+
+/// Writes locked monitors' new verdicts.
+pub async fn set_verdicts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    states: &[MonitorState],
+) -> Result<(), StoreError> {
+    // The record may already reach beyond the start of a verdict. A mark has that time corrected.
+    let history = crate::listed!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
+        "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
+        SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v
+                WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
+                    AND v.since > l.since AND v.since <= $3), l.since), l.verdict
+        FROM listed l CROSS JOIN monitor_states m
+        WHERE m.organisation_id = $1 AND m.monitor_id = l.monitor_id AND m.verdict <> l.verdict
+        ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
+    let sql = crate::listed!(tx, "$2",
+        [monitor_id uuid, generation bigint, verdict text, scope text, since bigint, turns text,
+         hold_until bigint, recovered_at bigint, recheck text],
+        "UPDATE monitor_states SET generation = l.generation, verdict = l.verdict,
+            scope = l.scope, since = l.since, turns = l.turns, hold_until = l.hold_until,
+            recovered_at = l.recovered_at, recheck = l.recheck, unchanged_until = 0
+        FROM listed l WHERE monitor_states.organisation_id = $1
+            AND monitor_states.monitor_id = l.monitor_id",
+        hint "monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
+    for some in states.chunks(ROWS) {
+        let mut rows = Vec::with_capacity(some.len());
+        for state in some {
+            rows.push(json!({
+                "monitor_id": listed_id(state.monitor_id),
+                "generation": state.generation,
+                "verdict": state.verdict.as_str(),
+                "scope": state.scope.map(Scope::as_str),
+                "since": state.since,
+                "turns": json_text("turns", &state.turns)?,
+                "hold_until": state.settle_until,
+                "recovered_at": state.recovered_at,
+                "recheck": json_text("recheck", &state.recheck)?,
+            }));
+        }
+        let rows = rows_text(rows.into_iter());
+        let now = tx.now().await?;
+        tx.execute(history, params![organisation_id, &rows, now]).await?;
+        tx.execute(sql, params![organisation_id, rows]).await?;
+    }
+    Ok(())
+}
+
+/// Records that nobody checks these monitors from `now` on.
+pub async fn unwatch(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    now: i64,
+) -> Result<(), StoreError> {
+    let sql = crate::among!(tx, "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
+        SELECT $1, monitor_id, $3, 'unwatched' FROM monitor_states
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "
+        ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
+    tx.execute(sql, params![organisation_id, monitor_ids, now]).await.map(drop)
+}

@@ -1,0 +1,164 @@
+//! Reads and writes the rows of regions that are not steadily up.
+
+use super::{Place, ROWS};
+use crate::{Row, StoreError, Tx, listed_id, params, rows_text};
+use hyperverge_control_core::correlation::{ConfirmationMarks, StateRow};
+use serde_json::json;
+use uuid::Uuid;
+
+/// The rows of these monitors, by monitor and region.
+pub async fn rows(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<(Uuid, Uuid, StateRow)>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM region_states
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id, region_id");
+    let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("region_id")?, read_row(row)?));
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], read).await
+}
+
+/// Writes the row of a region that is not steadily up.
+pub async fn put_row(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    region_id: Uuid,
+    row: &StateRow,
+) -> Result<(), StoreError> {
+    let place = Place { monitor_id, region_id };
+    put_rows(tx, organisation_id, &[(place, row.clone())]).await
+}
+
+/// Writes the rows of regions that are not steadily up. Each monitor and region may appear once.
+pub async fn put_rows(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    rows: &[(Place, StateRow)],
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2",
+        [monitor_id uuid, region_id uuid, revision bigint, state text, since bigint,
+         failures bigint, successes bigint, streak_began bigint, newest_slot bigint,
+         newest_at bigint, broken_at bigint, burst_id uuid, burst_index bigint,
+         burst_below bigint, observed_at bigint, reason text,
+         message text],
+        "INSERT INTO region_states (organisation_id, monitor_id, region_id, revision,
+            state, since, failures, successes, streak_began, newest_slot, newest_at, broken_at,
+            burst_id, burst_index, burst_below, observed_at, reason, message)
+        SELECT $1, l.monitor_id, l.region_id, l.revision, l.state, l.since, l.failures,
+            l.successes, l.streak_began, l.newest_slot, l.newest_at, l.broken_at, l.burst_id,
+            l.burst_index, l.burst_below, l.observed_at, l.reason, l.message
+        FROM listed l WHERE TRUE
+        ON CONFLICT (organisation_id, monitor_id, region_id) DO UPDATE SET
+            revision = excluded.revision, state = excluded.state, since = excluded.since,
+            failures = excluded.failures, successes = excluded.successes,
+            streak_began = excluded.streak_began, newest_slot = excluded.newest_slot,
+            newest_at = excluded.newest_at, broken_at = excluded.broken_at,
+            burst_id = excluded.burst_id, burst_index = excluded.burst_index,
+            burst_below = excluded.burst_below,
+            observed_at = excluded.observed_at, reason = excluded.reason,
+            message = excluded.message");
+    for some in rows.chunks(ROWS) {
+        let rows = some.iter().map(|(place, row)| {
+            json!({
+                "monitor_id": listed_id(place.monitor_id),
+                "region_id": listed_id(place.region_id),
+                "revision": row.revision,
+                "state": row.state.as_str(),
+                "since": row.since.unwrap_or(0),
+                "failures": row.failures,
+                "successes": row.successes,
+                "streak_began": row.streak_began,
+                "newest_slot": row.newest_slot,
+                "newest_at": row.newest_at,
+                "broken_at": row.broken_at,
+                "burst_id": row.confirmation.map(|marks| listed_id(marks.id)),
+                "burst_index": row.confirmation.map(|marks| marks.index),
+                "burst_below": row.confirmation.map(|marks| marks.below.cast_signed()),
+                "observed_at": row.observed_at,
+                "reason": &row.reason,
+                "message": &row.message,
+            })
+        });
+        tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
+    }
+    Ok(())
+}
+
+/// Deletes the row of a region that is steadily up, or that no longer checks the monitor.
+pub async fn delete_row(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    region_id: Uuid,
+) -> Result<bool, StoreError> {
+    let place = Place { monitor_id, region_id };
+    Ok(delete_rows_at(tx, organisation_id, &[place]).await? == 1)
+}
+
+/// Like [`delete_row`], for any number of rows. Returns how many there were.
+pub async fn delete_rows_at(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    places: &[Place],
+) -> Result<u64, StoreError> {
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, region_id uuid],
+        "DELETE FROM region_states WHERE organisation_id = $1
+            AND (monitor_id, region_id) IN (SELECT l.monitor_id, l.region_id FROM listed l)");
+    let mut deleted = 0;
+    for some in places.chunks(ROWS) {
+        let rows = some.iter().map(|place| {
+            json!({
+                "monitor_id": listed_id(place.monitor_id),
+                "region_id": listed_id(place.region_id),
+            })
+        });
+        deleted += tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
+    }
+    Ok(deleted)
+}
+
+/// Deletes the rows of all regions of these monitors, so that they start again.
+pub async fn delete_rows(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<u64, StoreError> {
+    let sql = crate::among!(tx, "DELETE FROM region_states
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
+    tx.execute(sql, params![organisation_id, monitor_ids]).await
+}
+
+fn read_marks(row: &Row) -> Result<Option<ConfirmationMarks>, StoreError> {
+    let id: Option<Uuid> = row.get("burst_id")?;
+    let index: Option<i64> = row.get("burst_index")?;
+    let below: Option<i64> = row.get("burst_below")?;
+    Ok(id.map(|id| ConfirmationMarks {
+        id,
+        index: index.and_then(|index| u32::try_from(index).ok()).unwrap_or(0),
+        below: below.unwrap_or(0).cast_unsigned(),
+    }))
+}
+
+pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
+    let count = |column| -> Result<u32, StoreError> {
+        Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
+    };
+    let since: i64 = row.get("since")?;
+    Ok(StateRow {
+        revision: row.get("revision")?,
+        state: row.word("state")?,
+        // 0 stands for an unknown start, because the column has no NULL.
+        since: (since > 0).then_some(since),
+        failures: count("failures")?,
+        successes: count("successes")?,
+        streak_began: row.get("streak_began")?,
+        newest_slot: row.get("newest_slot")?,
+        newest_at: row.get("newest_at")?,
+        broken_at: row.get("broken_at")?,
+        confirmation: read_marks(row)?,
+        observed_at: row.get("observed_at")?,
+        reason: row.get("reason")?,
+        message: row.get("message")?,
+    })
+}
