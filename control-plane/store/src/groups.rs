@@ -153,6 +153,23 @@ pub async fn sizes(
         .collect()
 }
 
+/// How many members the group of each of these incidents has.
+pub async fn members_by_incident(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, u32>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, group_id FROM incidents
+        WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let read = |row: &Row| Ok((row.get("id")?, row.get("group_id")?));
+    let found: Vec<(Uuid, Option<Uuid>)> =
+        tx.fetch_as(sql, params![organisation_id, incidents], read).await?;
+    let ids: BTreeSet<Uuid> = found.iter().filter_map(|(_, group)| *group).collect();
+    let sizes = sizes(tx, organisation_id, ids.into_iter().collect()).await?;
+    let members = |(id, group): (Uuid, Option<Uuid>)| Some((id, sizes.get(&group?)?.members));
+    Ok(found.into_iter().filter_map(members).collect())
+}
+
 /// The monitors that fail in a group whose lead is silenced at `now`, each with the end of that.
 pub async fn silenced_members(
     tx: &mut Tx,

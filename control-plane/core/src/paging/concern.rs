@@ -216,7 +216,11 @@ impl<'a> EvidenceSelector<'a> {
 impl Plan {
     /// The part that is about an incident.
     pub fn about(&self, incident_id: Uuid) -> Self {
-        let is = |id: &Uuid| *id == incident_id;
+        self.about_those(&|id| *id == incident_id)
+    }
+
+    /// The part that is about the incidents for which `is` holds.
+    pub fn about_those(&self, is: &dyn Fn(&Uuid) -> bool) -> Self {
         fn only<T: Clone>(all: &[T], is: impl Fn(&T) -> bool) -> Vec<T> {
             all.iter().filter(|one| is(one)).cloned().collect()
         }

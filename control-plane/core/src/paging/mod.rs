@@ -1,10 +1,10 @@
 //! Step 7: decides who is notified, for all incidents of an organisation together.
 //!
-//! It has two parts, which run in one transaction:
+//! It has two steps:
 //!
 //! 1. **Announce.** A change of an incident leaves an intent ([`Waiting`]). When one is due, [`plan`]
 //!    decides from a [`PagingSnapshot`] which incidents are announced, which share a cause, and which
-//!    wait. [`decide()`] turns that into changes. This part sends nothing.
+//!    wait. [`decide()`] turns that into changes. This step sends nothing.
 //! 2. **Compare.** [`compare`] finds what each channel should hold of the announced incidents. A message
 //!    is the difference to what it holds.
 //!
@@ -14,6 +14,7 @@
 //! | `parents.rs` | how long a monitor waits for those in its `depends_on` |
 //! | `cause.rs`, `groups/` | which incidents have one cause, and so share an alert |
 //! | `decide.rs`, `membership.rs` | what is written |
+//! | `parts.rs` | what a large plan leaves to later transactions |
 //! | `concern.rs`, `evidence.rs` | what is stored as evidence |
 //! | `recipients.rs` | which channels are responsible for an incident |
 //! | `alerts/` | which messages they get |
@@ -31,6 +32,7 @@ mod membership;
 mod network;
 mod notice;
 mod parents;
+mod parts;
 mod recipients;
 mod snapshot;
 mod stage;
@@ -61,6 +63,7 @@ pub use evidence::EVIDENCE_CANDIDATES;
 pub use group::{GroupState, StoredGroup};
 pub use network::network_of;
 pub use parents::{Parent, ParentState};
+pub use parts::LaterParts;
 pub use recipients::{ChannelTarget, RecipientResolver};
 pub use snapshot::{
     INTENT_WAIT_MS, LastDown, MonitorFacts, Neighbours, PagingSnapshot, ParentFacts,

@@ -61,13 +61,16 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
         let mut all = candidate.waiting.iter();
         all.find(|waiting: &&Waiting| waiting.kind == kind && waiting.quiet == quiet)
     };
-    let ended = candidate.waiting.iter().rfind(|waiting| waiting.kind == NoticeKind::Resolved);
+    // The span of its record decides what suppresses it.
+    if end_waits(candidate, now) {
+        return Stage::Rests;
+    }
+    let ended = end_of(candidate);
     if let Some(opening) = find(NoticeKind::Opened, false) {
         return opens(candidate, *opening, ended, graph, now);
     }
     if let Some(ended) = ended {
         return match find(NoticeKind::Opened, true) {
-            _ if ended.due_at > now => Stage::Rests,
             Some(_) => Stage::Done { why: "it was over before the notification was due" },
             None => Stage::Ends { event: ended.event_number, quiet: ended.quiet },
         };
@@ -100,6 +103,15 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
     }
 }
 
+/// Whether it has an end that is not due, mostly because it waits for the record.
+pub(super) fn end_waits(candidate: &Candidate, now: i64) -> bool {
+    end_of(candidate).is_some_and(|end| end.due_at > now)
+}
+
+fn end_of(candidate: &Candidate) -> Option<&Waiting> {
+    candidate.waiting.iter().rfind(|waiting| waiting.kind == NoticeKind::Resolved)
+}
+
 fn opens<'a>(
     candidate: &'a Candidate,
     opening: Waiting,
@@ -112,10 +124,6 @@ fn opens<'a>(
     let suppressed_stage =
         || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
     if over {
-        // Its end waits for the record, whose span decides what suppresses it.
-        if ended.is_some_and(|ended| ended.due_at > now) {
-            return Stage::Rests;
-        }
         if candidate.was_covered {
             return Stage::Done { why: SUPPRESSED };
         }

@@ -18,6 +18,7 @@ mod markdown;
 mod monthly;
 mod overlap;
 mod paging;
+mod paging_parts;
 mod placement;
 mod post_mortem;
 mod rate_regions;

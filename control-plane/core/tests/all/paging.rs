@@ -12,9 +12,9 @@ use proptest::prelude::*;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
-const NOW: i64 = 1_000_000;
+pub(crate) const NOW: i64 = 1_000_000;
 
-fn id(number: u128) -> Uuid {
+pub(crate) fn id(number: u128) -> Uuid {
     Uuid::from_u128(number)
 }
 
@@ -23,7 +23,7 @@ fn waits(event_number: i64, kind: NoticeKind, due_at: i64) -> Waiting {
 }
 
 /// A monitor that is down, with an opening that is due.
-fn down(number: u128, host: &str) -> Candidate {
+pub(crate) fn down(number: u128, host: &str) -> Candidate {
     Candidate {
         incident_id: id(number),
         subject: SubjectKind::Monitor,
@@ -439,7 +439,7 @@ fn notified_quietly(number: u128) -> Candidate {
 }
 
 /// The group of those, led by the first, with this many that are not over.
-fn quiet_group(unresolved: u32) -> Group {
+pub(crate) fn quiet_group(unresolved: u32) -> Group {
     Group {
         id: id(77),
         cause: Cause { kind: CauseKind::Host, value: "edge.example".to_owned() },
@@ -524,7 +524,7 @@ fn thousands_at_once_are_one_notice() {
     assert_eq!(plan.forms[0].cause.kind, CauseKind::Address);
 }
 
-fn any_candidate() -> impl Strategy<Value = Candidate> {
+pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
     let waiting = prop::collection::vec((0u8..3, -10i64..10, any::<bool>()), 0..4);
     (0u128..40, 0u8..3, waiting, any::<[bool; 4]>(), 0usize..4, -200i64..0, 0u8..6).prop_map(
         |(

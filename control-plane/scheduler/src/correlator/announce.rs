@@ -2,33 +2,86 @@
 
 use super::alerts::{self, Request};
 use super::fleet::LazyFleet;
-use super::{apply, load, lock, neighbours};
-use crate::limits::COMPARED_MEMBERS;
+use super::{apply, large_groups, load, lock, neighbours};
+use crate::limits::LOCKED_INCIDENTS;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::paging::{self, Input, Mark, PagingChanges, Surroundings, decide};
-use hyperverge_control_store::alerts::marks;
+use hyperverge_control_core::paging::{
+    self, Input, LaterParts, PagingChanges, PagingSnapshot, Plan, Surroundings, decide,
+};
 use hyperverge_control_store::{StoreError, Tx, channels, groups};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-/// Decides about the intents that wait. Returns what it has written, and how many deliveries it stored.
-pub(super) async fn round(
-    tx: &mut Tx,
+/// What a transaction has written, and how many deliveries it stored.
+pub(super) type Written = (PagingChanges, u64);
+
+/// The decisions of a round about the intents that wait.
+pub(super) struct Round<'a> {
     organisation_id: Uuid,
-    seen: &mut LazyFleet,
-    public_url: &str,
+    public_url: &'a str,
     now: i64,
-) -> Result<(PagingChanges, u64), StoreError> {
-    let mut snapshot = load::load(tx, organisation_id, seen, now).await?;
-    let mut input = snapshot.input(now);
-    input.population =
-        neighbours::count_neighbours(tx, organisation_id, &snapshot, &input, seen, now).await?;
-    if lock::lock_and_renew(tx, organisation_id, &mut snapshot, now).await? {
-        input = Input { population: input.population, ..snapshot.input(now) };
+    snapshot: PagingSnapshot,
+    input: Input,
+    plan: Plan,
+    pub(super) later: LaterParts,
+}
+
+impl<'a> Round<'a> {
+    /// Reads and plans, and locks nothing.
+    pub(super) async fn read(
+        tx: &mut Tx,
+        organisation_id: Uuid,
+        seen: &mut LazyFleet,
+        public_url: &'a str,
+        now: i64,
+    ) -> Result<Self, StoreError> {
+        let snapshot = load::load(tx, organisation_id, seen, now).await?;
+        let mut input = snapshot.input(now);
+        input.population =
+            neighbours::count_neighbours(tx, organisation_id, &snapshot, &input, seen, now).await?;
+        let plan = paging::plan(&input, now);
+        let later = LaterParts::new(&input, &plan, LOCKED_INCIDENTS, now);
+        Ok(Self { organisation_id, public_url, now, snapshot, input, plan, later })
     }
-    let plan = paging::plan(&input, now);
+
+    /// Writes all but the later parts. Plans again, with the incidents that have changed meanwhile.
+    pub(super) async fn write_first(&mut self, tx: &mut Tx) -> Result<Written, StoreError> {
+        let Self { organisation_id, now, .. } = *self;
+        let is_wanted = |id: &Uuid| !self.later.left_out.contains(id);
+        let changed = lock::lock(tx, organisation_id, &self.snapshot, is_wanted).await?;
+        if !changed.incidents.is_empty() {
+            lock::renew(tx, organisation_id, &mut self.snapshot, changed, now).await?;
+        } else if self.later.left_out.is_empty() {
+            return write(tx, self, &self.input, self.plan.clone()).await;
+        }
+        let population = self.input.population.clone();
+        let (input, plan) = self.later.first(Input { population, ..self.snapshot.input(now) }, now);
+        write(tx, self, &input, plan).await
+    }
+
+    /// Writes one later part. An incident that has changed meanwhile is left to the next round.
+    pub(super) async fn write_later(
+        &self,
+        tx: &mut Tx,
+        part: &BTreeSet<Uuid>,
+    ) -> Result<Written, StoreError> {
+        let changed =
+            lock::lock(tx, self.organisation_id, &self.snapshot, |id| part.contains(id)).await?;
+        let plan =
+            self.plan.about_those(&|id| part.contains(id) && !changed.incidents.contains(id));
+        write(tx, self, &self.input, plan).await
+    }
+}
+
+async fn write(
+    tx: &mut Tx,
+    round: &Round<'_>,
+    input: &Input,
+    plan: Plan,
+) -> Result<Written, StoreError> {
+    let Round { organisation_id, public_url, now, .. } = *round;
     if plan.is_empty() {
-        return Ok((PagingChanges::default(), 0));
+        return Ok(Written::default());
     }
     let mut former = BTreeMap::new();
     if !plan.forms.is_empty() {
@@ -42,47 +95,13 @@ pub(super) async fn round(
     }
     let recipients = &channels::recipients(tx, organisation_id, now).await?;
     let around = Surroundings { recipients, former, with_evidence: true };
-    let mut changes = decide(&snapshot, &input, plan, around, &mut clock::new_id, now);
-    drop((snapshot, input));
+    let mut changes = decide(&round.snapshot, input, plan, around, &mut clock::new_id, now);
     apply::apply(tx, organisation_id, &changes, now).await?;
-    let incidents = mark_large_groups(tx, organisation_id, &changes, now).await?;
+    let incidents = large_groups::mark(tx, organisation_id, &changes, now).await?;
     if incidents.is_empty() {
         return Ok((changes, 0));
     }
     let evidence = std::mem::take(&mut changes.evidence);
     let request = Request { incidents, announced_since: Some(now), evidence, public_url };
     Ok((changes, alerts::settle(tx, organisation_id, request, now).await?))
-}
-
-/// A comparison reads a whole group. So large ones, and many small ones, are left to the task `follow_ups`,
-/// which holds no lock meanwhile. Returns the other incidents.
-async fn mark_large_groups(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    changes: &PagingChanges,
-    now: i64,
-) -> Result<Vec<Uuid>, StoreError> {
-    let ids: Vec<Uuid> = changes.compared.keys().flatten().copied().collect();
-    let sizes = match ids.is_empty() {
-        true => BTreeMap::new(),
-        false => groups::sizes(tx, organisation_id, ids).await?,
-    };
-    let (mut large, mut others, mut compared) = (Vec::new(), Vec::new(), 0);
-    for (group, incidents) in &changes.compared {
-        let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
-        // The first message of a small group does not wait for the other groups.
-        let is_new = group.is_none_or(|id| changes.formed.values().any(|formed| formed.id == id));
-        let together = if is_new { members } else { compared + members };
-        match incidents.first().filter(|_| together > COMPARED_MEMBERS) {
-            Some(id) => {
-                large.push(Mark { incident_id: *id, due_at: 0, announced_since: Some(now) })
-            }
-            None => {
-                compared += if is_new { 0 } else { members };
-                others.extend(incidents);
-            }
-        }
-    }
-    marks::insert(tx, organisation_id, &large).await?;
-    Ok(others)
 }

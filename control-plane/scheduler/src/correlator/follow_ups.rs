@@ -5,11 +5,12 @@
 //! one replica work alone, because each would read all of its incidents.
 
 use super::alerts::{self, Request};
-use crate::limits::{HUGE_OUTAGE, MARKS_AT_ONCE, MARKS_IN_ROUND};
+use super::large_groups;
+use crate::limits::{HUGE_OUTAGE, MARKS_IN_ROUND};
 use crate::table::FOLLOW_UPS;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::alerts::marks;
-use hyperverge_control_store::{StoreError, states};
+use hyperverge_control_store::{StoreError, groups, states};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -29,8 +30,9 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let mut failed = Ok(());
     for (organisation_id, mut incidents) in due {
         incidents.remove(&Uuid::nil());
+        let members = members(shared, organisation_id, &incidents).await?;
         while !incidents.is_empty() && has_turn(shared, organisation_id).await? {
-            let some = std::iter::from_fn(|| incidents.pop_first()).take(MARKS_AT_ONCE).collect();
+            let some = large_groups::take_some(&mut incidents, &members);
             match settle(shared, organisation_id, some).await {
                 Ok(read) => incidents.retain(|id| !read.contains(id)),
                 Err(error) => failed = Err(error),
@@ -38,6 +40,19 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         }
     }
     failed
+}
+
+/// The size of each incident's group, unless there is nothing to divide.
+async fn members(
+    shared: &Shared,
+    organisation_id: Uuid,
+    incidents: &BTreeSet<Uuid>,
+) -> Result<BTreeMap<Uuid, u32>, StoreError> {
+    if incidents.len() < 2 {
+        return Ok(BTreeMap::new());
+    }
+    let mut tx = shared.store.read().await?;
+    groups::members_by_incident(&mut tx, organisation_id, incidents.iter().copied().collect()).await
 }
 
 async fn has_turn(shared: &Shared, organisation_id: Uuid) -> Result<bool, StoreError> {

@@ -8,51 +8,56 @@ use hyperverge_control_store::{StoreError, Tx, incidents, intents, states};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-/// Locks the monitors of the incidents that wait, and of the leads of their groups, because messages add
-/// events to the leads. Reads the incidents again that have changed meanwhile, and returns whether one has.
-pub(super) async fn lock_and_renew(
+/// The incidents that have changed since they were read, and their present intents.
+#[derive(Debug, Default)]
+pub(super) struct Changed {
+    pub(super) incidents: BTreeSet<Uuid>,
+    intents: Vec<WaitingIntent>,
+}
+
+/// Locks the monitors of the waiting incidents that are `wanted`, and of the leads of their groups,
+/// because messages add events to the leads.
+pub(super) async fn lock(
     tx: &mut Tx,
     organisation_id: Uuid,
-    snapshot: &mut PagingSnapshot,
-    now: i64,
-) -> Result<bool, StoreError> {
-    let read = by_incident(&snapshot.intents);
+    snapshot: &PagingSnapshot,
+    wanted: impl Fn(&Uuid) -> bool,
+) -> Result<Changed, StoreError> {
+    let read = by_incident(snapshot.intents.iter().filter(|it| wanted(&it.incident_id)));
     let waiting = read.keys().filter_map(|id| snapshot.incidents.get(id));
     let groups = waiting.clone().filter_map(|it| snapshot.groups.get(&it.group_id?));
     let leads = groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
     let locked: BTreeSet<Uuid> =
         waiting.clone().chain(leads).filter_map(Incident::monitor_id).collect();
     if locked.is_empty() {
-        return Ok(false);
+        return Ok(Changed::default());
     }
     states::lock(tx, organisation_id, locked.into_iter().collect()).await?;
     let waiting = waiting.filter(|it| it.monitor_id().is_some());
     let ids: Vec<Uuid> = waiting.clone().map(|it| it.id).collect();
     let versions = incidents::versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::waiting_of(tx, organisation_id, ids).await?;
-    let intents: Vec<WaitingIntent> = intents.into_iter().map(waiting_intent).collect();
-    let present = by_incident(&intents);
+    let mut intents: Vec<WaitingIntent> = intents.into_iter().map(waiting_intent).collect();
+    let present = by_incident(intents.iter());
     let has_changed = |it: &&Incident| {
         versions.get(&it.id) != Some(&(it.last_event, it.started_at, it.recovered_at))
             || present.get(&it.id) != read.get(&it.id)
     };
-    let changed: BTreeSet<Uuid> = waiting.filter(has_changed).map(|it| it.id).collect();
-    if changed.is_empty() {
-        return Ok(false);
-    }
-    snapshot.intents.retain(|it| !changed.contains(&it.incident_id));
-    snapshot.intents.extend(intents.into_iter().filter(|it| changed.contains(&it.incident_id)));
-    renew(tx, organisation_id, snapshot, changed, now).await?;
-    Ok(true)
+    let incidents: BTreeSet<Uuid> = waiting.filter(has_changed).map(|it| it.id).collect();
+    intents.retain(|it| incidents.contains(&it.incident_id));
+    Ok(Changed { incidents, intents })
 }
 
-async fn renew(
+/// Reads the changed incidents again.
+pub(super) async fn renew(
     tx: &mut Tx,
     organisation_id: Uuid,
     snapshot: &mut PagingSnapshot,
-    ids: BTreeSet<Uuid>,
+    Changed { incidents: ids, intents }: Changed,
     now: i64,
 ) -> Result<(), StoreError> {
+    snapshot.intents.retain(|it| !ids.contains(&it.incident_id));
+    snapshot.intents.extend(intents);
     snapshot.incidents.retain(|id, _| !ids.contains(id));
     snapshot.covered.retain(|id| !ids.contains(id));
     let found = incidents::these(tx, organisation_id, ids.into_iter().collect()).await?;
@@ -65,7 +70,9 @@ async fn renew(
 }
 
 /// The event and the time of each intent.
-fn by_incident(intents: &[WaitingIntent]) -> BTreeMap<Uuid, BTreeSet<(i64, i64)>> {
+fn by_incident<'a>(
+    intents: impl Iterator<Item = &'a WaitingIntent>,
+) -> BTreeMap<Uuid, BTreeSet<(i64, i64)>> {
     let mut found: BTreeMap<Uuid, BTreeSet<_>> = BTreeMap::new();
     for WaitingIntent { incident_id, waiting, .. } in intents {
         found.entry(*incident_id).or_default().insert((waiting.event_number, waiting.due_at));

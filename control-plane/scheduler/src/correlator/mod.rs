@@ -1,6 +1,7 @@
 //! Steps 5 to 7 for a whole organisation: which agents to trust, and whom to notify of what.
 //!
-//! One correlator at a time holds the lease of an organisation. A round is one transaction:
+//! One correlator at a time holds the lease of an organisation. A round is one transaction, and in a
+//! large outage some more for the `LaterParts` of its plan:
 //!
 //! 1. `trust.rs` finds agents that fail what others see healthy. Their monitors are evaluated again
 //!    before anybody is notified.
@@ -18,11 +19,13 @@ mod candidates;
 mod covered;
 mod fleet;
 pub mod follow_ups;
+mod large_groups;
 mod load;
 mod lock;
 mod neighbours;
 mod offline;
 pub mod pause;
+mod report;
 mod routers;
 mod trust;
 
@@ -33,7 +36,6 @@ use async_trait::async_trait;
 use fleet::LazyFleet;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::DISTRUSTED;
-use hyperverge_control_core::paging::PagingChanges;
 use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::Retrying;
@@ -177,7 +179,7 @@ fn good_for(last: Option<(i64, i64)>, now: i64) -> Option<i64> {
     (!(at..at + good_for).contains(&now)).then(|| (2 * good_for).min(most))
 }
 
-/// Runs one round of an organisation in one transaction. Writes nothing if another process has the lease.
+/// Runs one round of an organisation. Writes nothing if another process has the lease.
 /// Compares the agents if `suspicious`. Returns how long the next round should wait.
 pub async fn settle(
     shared: &Shared,
@@ -192,9 +194,9 @@ pub async fn settle(
         false => None,
     };
     let mut tx = shared.store.begin().await?;
-    if CORRELATOR.lease_of(&mut tx, organisation_id, lease.holder).await?.is_none() {
+    let Some(held) = CORRELATOR.lease_of(&mut tx, organisation_id, lease.holder).await? else {
         return Ok(Duration::ZERO);
-    }
+    };
     let now = tx.now().await?;
     let early = early.filter(|(at, _)| (*at..at + FLEET_VALID_MS).contains(&now));
     let must_compare = suspicious && early.is_none();
@@ -217,13 +219,23 @@ pub async fn settle(
     locked.retain(|state| compared.affected.contains(&state.monitor_id));
     turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
     let url = &shared.settings().server.public_url;
-    let (changes, delivered) =
-        announce::round(&mut tx, organisation_id, &mut seen, url, now).await?;
-    let pause = pause::reserve(&mut tx, lease, began.elapsed()).await?;
+    let mut round = announce::Round::read(&mut tx, organisation_id, &mut seen, url, now).await?;
+    let written = round.write_first(&mut tx).await?;
+    let mut pause = pause::reserve(&mut tx, &held, began.elapsed()).await?;
     tx.commit().await?;
-    tell(shared, &compared, &turned, &changes);
-    if delivered > 0 {
-        shared.wake.delivery.notify_one();
+    report_trust(shared, &compared, &turned);
+    report::announcements(shared, &written);
+    for part in &round.later.parts {
+        let mut tx = shared.store.begin().await?;
+        // After the round of another replica, this plan is out of date.
+        let renewed = CORRELATOR.lease_of(&mut tx, organisation_id, held.holder).await?;
+        if renewed.is_none_or(|it| it.fence != held.fence) {
+            break;
+        }
+        let written = round.write_later(&mut tx, part).await?;
+        pause = pause::reserve(&mut tx, &held, began.elapsed()).await?;
+        tx.commit().await?;
+        report::announcements(shared, &written);
     }
     Ok(pause)
 }
@@ -242,13 +254,8 @@ async fn subjects(
     Ok(monitors)
 }
 
-/// Updates metrics, logs and wakes tasks. Call this after the commit.
-fn tell(
-    shared: &Shared,
-    compared: &TrustChanges,
-    turned: &EvaluationSummary,
-    changes: &PagingChanges,
-) {
+/// Call this after the commit.
+fn report_trust(shared: &Shared, compared: &TrustChanges, turned: &EvaluationSummary) {
     let metrics = &shared.metrics;
     turned.count(metrics);
     for fault in &compared.plan.open {
@@ -257,15 +264,6 @@ fn tell(
             subject = %fault.subject, id = fault.id, arithmetic = fault.arithmetic(),
             "an agent or a region is distrusted"
         );
-    }
-    for form in &changes.plan.forms {
-        metrics.incident_groups_total.with_label_values(&[form.cause.kind.as_str()]).inc();
-    }
-    for (reason, count) in changes.suppressed.iter().filter_map(|suppressed| suppressed.waits) {
-        metrics.page_intents_held_total.with_label_values(&[reason.as_str()]).inc_by(count);
-    }
-    for settled in &changes.settled {
-        metrics.page_intents_settled_total.with_label_values(&[settled.by]).inc();
     }
 }
 

@@ -1,12 +1,14 @@
-//! Outages in which more regions of monitors fail than extra checks could confirm.
+//! Outages of a thousand monitors, which no single transaction or round of extra checks covers.
 
 use crate::large::{EVERYWHERE, many};
 use hyperverge_control_base::clock;
-use hyperverge_control_scheduler::correlator::{self, follow_ups};
+use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
+use hyperverge_control_scheduler::limits::LOCKED_INCIDENTS;
 use hyperverge_control_scheduler::table::FOLLOW_UPS;
 use hyperverge_control_services::evaluation::evaluate_and_recheck;
 use hyperverge_control_services::limits::HUGE_OUTAGE;
-use hyperverge_control_store::{Store, leases, states};
+use hyperverge_control_store::alerts::marks;
+use hyperverge_control_store::{Dialect, Store, intents, leases, states};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use uuid::Uuid;
@@ -42,20 +44,58 @@ async fn extra_checks_return_when_an_outage_is_no_longer_huge() {
 async fn one_replica_compares_the_alerts_of_a_huge_outage() {
     on_both(async |store| {
         let (mut scene, _) = huge_outage(store).await;
-        let (mut tx, other) = (scene.begin().await, clock::new_id());
-        leases::acquire(&mut tx, scene.organisation(), FOLLOW_UPS.name, other, 600_000)
-            .await
-            .unwrap();
-        tx.commit().await.unwrap();
         correlator::round(&scene.fixture.shared, &mut scene.correlator).await.unwrap();
-        follow_ups::round(&scene.fixture.shared).await.unwrap();
-        assert!(scene.sent(0).await.is_empty());
+        let (organisation, other) = (scene.organisation(), clock::new_id());
+        for (lease_ms, left) in [(600_000, 1), (0, 0)] {
+            let mut tx = scene.begin().await;
+            leases::acquire(&mut tx, organisation, FOLLOW_UPS.name, other, lease_ms).await.unwrap();
+            marks::all(&mut tx, organisation).await.unwrap();
+            tx.commit().await.unwrap();
+            follow_ups::round(&scene.fixture.shared).await.unwrap();
+            let mut tx = scene.begin().await;
+            let now = tx.now().await.unwrap();
+            assert_eq!(marks::due(&mut tx, now, 9).await.unwrap().len(), left);
+        }
+    })
+    .await;
+}
 
+#[tokio::test]
+async fn unrelated_alert_does_not_wait_for_the_locks_of_new_members() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 3).await;
+        let edge = many(&scene, "edge", 2 * LOCKED_INCIDENTS as i64 + 3).await;
+        scene.see(&edge[..2], EVERYWHERE).await;
+        scene.round().await;
+        let other = many(&scene, "other", 1).await;
+        scene.see(&[&edge[2..], &other].concat(), EVERYWHERE).await;
+
+        let mut ingest = scene.begin().await;
+        scene.saw(&mut ingest, &edge[edge.len() - 1..], &[]).await;
+        let shared = scene.fixture.shared.clone();
+        let mut holder = std::mem::replace(&mut scene.correlator, Correlator::new(Uuid::nil()));
+        let round = tokio::spawn(async move { correlator::round(&shared, &mut holder).await });
+        scene.until_a_lock_is_awaited().await;
+        if ingest.dialect() == Dialect::Postgres {
+            assert_eq!(scene.sent(1).await, ["hook opened other-0"]);
+        }
+        ingest.commit().await.unwrap();
+        round.await.unwrap().unwrap();
+
+        let incidents = scene.incidents().await;
+        let open = incidents.iter().filter(|it| it.resolved_at.is_none());
+        assert_eq!(open.filter(|it| it.group_id.is_some() && it.paged).count(), edge.len() - 1);
+        let recovered = scene.incident(&format!("edge-{}", edge.len() - 1)).await;
         let mut tx = scene.begin().await;
-        leases::release(&mut tx, other).await.unwrap();
-        tx.commit().await.unwrap();
-        follow_ups::round(&scene.fixture.shared).await.unwrap();
-        assert_eq!(scene.sent(0).await, ["hook opened edge-0"]);
+        let waiting = intents::waiting(&mut tx, scene.organisation(), 9).await.unwrap();
+        assert!(waiting.iter().all(|it| it.intent.incident_id == recovered.id));
+        if tx.dialect() == Dialect::Postgres {
+            assert_eq!(
+                (recovered.group_id, waiting.is_empty()),
+                (None, false),
+                "it is left to the next round"
+            );
+        }
     })
     .await;
 }

@@ -1,0 +1,89 @@
+//! Divides a large plan, so that no transaction locks thousands of monitors while their results wait.
+//!
+//! Most decisions of a large outage concern one incident alone: it joins an open group, it changes
+//! within its group, or it stays suppressed. They are written in later parts, after all others.
+
+use super::stage::end_waits;
+use super::{Candidate, GroupRef, Input, Plan, SuppressionReason};
+use crate::notification::NoticeKind;
+use crate::subject::SubjectKind;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// The incidents that the first transaction of a round leaves out.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct LaterParts {
+    /// The incidents of each later transaction.
+    pub parts: Vec<BTreeSet<Uuid>>,
+    /// Those of all parts, and those whose end is not due.
+    pub left_out: BTreeSet<Uuid>,
+}
+
+impl LaterParts {
+    /// There are no parts unless they would have more than `size` incidents together. A group
+    /// that fits into one part is not divided, because its comparison would send two messages.
+    pub fn new(input: &Input, plan: &Plan, size: usize, now: i64) -> Self {
+        let parents = input.candidates.iter().flat_map(|it| &it.parents);
+        let parents: BTreeSet<&str> = parents.map(|parent| parent.name.as_str()).collect();
+        let is_independent = |it: &&Candidate| {
+            it.subject == SubjectKind::Monitor
+                && it.parents.is_empty()
+                && !parents.contains(it.name.as_str())
+                && !it.is_degraded()
+        };
+        let independent: BTreeMap<Uuid, &Candidate> =
+            input.candidates.iter().filter(is_independent).map(|it| (it.incident_id, it)).collect();
+        let mut by_group = by_group(plan, &independent);
+        if by_group.values().map(Vec::len).sum::<usize>() <= size {
+            by_group.clear();
+        }
+        let mut parts: Vec<BTreeSet<Uuid>> = Vec::new();
+        for some in by_group.values().flat_map(|incidents| incidents.chunks(size)) {
+            match parts.last_mut().filter(|part| part.len() + some.len() <= size) {
+                Some(part) => part.extend(some),
+                None => parts.push(some.iter().copied().collect()),
+            }
+        }
+        let resting = independent.values().filter(|it| it.resolved && end_waits(it, now));
+        let resting = resting.map(|it| it.incident_id);
+        Self { left_out: parts.iter().flatten().copied().chain(resting).collect(), parts }
+    }
+
+    /// The input and the plan of the first transaction. An incident that is left out keeps its group open.
+    pub fn first(&self, mut input: Input, now: i64) -> (Input, Plan) {
+        let left_out =
+            input.candidates.extract_if(.., |it| self.left_out.contains(&it.incident_id));
+        let open: BTreeSet<Uuid> = left_out.filter_map(|it| it.group).collect();
+        let mut plan = super::plan(&input, now);
+        plan.closes.retain(|group| !open.contains(group));
+        (input, plan)
+    }
+}
+
+/// The incidents whose decisions change no other decision, by the group that they are in or join.
+fn by_group(
+    plan: &Plan,
+    independent: &BTreeMap<Uuid, &Candidate>,
+) -> BTreeMap<Option<Uuid>, Vec<Uuid>> {
+    let mut groups = BTreeMap::new();
+    let news = plan.sends.iter().filter(|it| it.kind != NoticeKind::Opened && !it.opening_included);
+    for id in news.map(|it| it.incident_id).chain(plan.folds.iter().map(|it| it.incident_id)) {
+        groups.extend(independent.get(&id).and_then(|it| Some((id, Some(it.group?)))));
+    }
+    for suppressed in plan.suppressions.iter().filter(|it| it.reason != SuppressionReason::Group) {
+        let candidate = independent.get(&suppressed.incident_id);
+        groups.extend(candidate.map(|it| (it.incident_id, it.group)));
+    }
+    for join in &plan.joins {
+        if let GroupRef::Known(group) = join.group
+            && independent.get(&join.incident_id).is_some_and(|it| !it.resolved)
+        {
+            groups.insert(join.incident_id, Some(group));
+        }
+    }
+    let mut found: BTreeMap<Option<Uuid>, Vec<Uuid>> = BTreeMap::new();
+    for (incident_id, group) in groups {
+        found.entry(group).or_default().push(incident_id);
+    }
+    found
+}

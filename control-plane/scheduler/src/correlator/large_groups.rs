@@ -1,0 +1,69 @@
+//! Limits how many members of groups one transaction compares, because a comparison reads a whole group.
+
+use crate::limits::{COMPARED_MEMBERS, FOLLOWED_MEMBERS, MARKS_AT_ONCE};
+use hyperverge_control_core::paging::{Mark, PagingChanges};
+use hyperverge_control_store::alerts::marks;
+use hyperverge_control_store::{StoreError, Tx, groups};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// Leaves large groups, and many small ones, to the task `follow_ups`, which holds no lock while it reads.
+/// Returns the other incidents.
+pub(super) async fn mark(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    changes: &PagingChanges,
+    now: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    let ids: Vec<Uuid> = changes.compared.keys().flatten().copied().collect();
+    let sizes = match ids.is_empty() {
+        true => BTreeMap::new(),
+        false => groups::sizes(tx, organisation_id, ids).await?,
+    };
+    let (mut large, mut others, mut compared) = (Vec::new(), Vec::new(), 0);
+    for (group, incidents) in &changes.compared {
+        let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
+        // The first message of a small group does not wait for the other groups.
+        let is_new = group.is_none_or(|id| changes.formed.values().any(|formed| formed.id == id));
+        let together = if is_new { members } else { compared + members };
+        match incidents.first().filter(|_| together > COMPARED_MEMBERS) {
+            Some(id) => {
+                large.push(Mark { incident_id: *id, due_at: 0, announced_since: Some(now) })
+            }
+            None => {
+                compared += if is_new { 0 } else { members };
+                others.extend(incidents);
+            }
+        }
+    }
+    marks::insert(tx, organisation_id, &large).await?;
+    Ok(others)
+}
+
+/// Removes the incidents of the next transaction of `follow_ups` from `marked`: at least one.
+/// `members` has the sizes of their groups.
+pub(super) fn take_some(marked: &mut BTreeSet<Uuid>, members: &BTreeMap<Uuid, u32>) -> Vec<Uuid> {
+    let (mut taken, mut together) = (Vec::new(), 0);
+    while taken.len() < MARKS_AT_ONCE
+        && together < FOLLOWED_MEMBERS
+        && let Some(id) = marked.pop_first()
+    {
+        together += members.get(&id).copied().unwrap_or(1);
+        taken.push(id);
+    }
+    taken
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_groups_are_compared_apart_and_single_incidents_together() {
+        let mut marked: BTreeSet<Uuid> = (0..300).map(Uuid::from_u128).collect();
+        let sizes = [3 * FOLLOWED_MEMBERS, FOLLOWED_MEMBERS / 2, FOLLOWED_MEMBERS / 2];
+        let members = marked.iter().copied().zip(sizes).collect();
+        let counts = [(); 4].map(|()| take_some(&mut marked, &members).len());
+        assert_eq!(counts, [1, 2, MARKS_AT_ONCE, 297 - MARKS_AT_ONCE]);
+    }
+}
