@@ -1,6 +1,7 @@
 //! Outages of a thousand monitors, which no single transaction or round of extra checks covers.
 
 use crate::large::{EVERYWHERE, many};
+use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
 use hyperverge_control_scheduler::limits::LOCKED_INCIDENTS;
@@ -11,6 +12,7 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{Dialect, Store, intents, leases, states};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
 use uuid::Uuid;
 
 /// With one monitor fewer, it would not be huge.
@@ -96,6 +98,27 @@ async fn unrelated_alert_does_not_wait_for_the_locks_of_new_members() {
                 "it is left to the next round"
             );
         }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn silenced_outage_waits_in_all_its_parts() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let edge = many(&asked.scene, "edge", LOCKED_INCIDENTS as i64 + 1).await;
+        let ends_at = at(clock::wall_ms() + 1_800_000);
+        let silence = json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["edge-*"] } });
+        asked.post("silences", silence).await;
+        let other = many(&asked.scene, "other", 1).await;
+        asked.scene.see(&[&edge[..], &other].concat(), EVERYWHERE).await;
+        asked.scene.round().await;
+        assert_eq!(asked.scene.sent(0).await, ["hook opened other-0"]);
+        let mut tx = asked.scene.begin().await;
+        let waiting = intents::waiting(&mut tx, asked.scene.organisation(), 999).await.unwrap();
+        drop(tx);
+        assert_eq!(waiting.iter().filter(|it| it.suppression_reason.is_some()).count(), edge.len());
+        assert_eq!(asked.after(1_800_000).await, ["hook opened edge-0"]);
     })
     .await;
 }

@@ -81,7 +81,7 @@ impl Behind {
     }
 }
 
-/// Like [`verdicts`], for people.
+/// Like [`verdicts()`], for people.
 pub async fn shown_verdicts(
     tx: &mut Tx,
     organisation_id: Uuid,
