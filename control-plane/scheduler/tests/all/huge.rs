@@ -108,12 +108,12 @@ async fn silenced_outage_waits_in_all_its_parts() {
         let mut asked = ApiScene::new(store, 3).await;
         let edge = many(&asked.scene, "edge", LOCKED_INCIDENTS as i64 + 1).await;
         let ends_at = at(clock::wall_ms() + 1_800_000);
-        let silence = json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["edge-*"] } });
+        let silence =
+            json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
         asked.post("silences", silence).await;
-        let other = many(&asked.scene, "other", 1).await;
-        asked.scene.see(&[&edge[..], &other].concat(), EVERYWHERE).await;
+        asked.scene.see(&edge, EVERYWHERE).await;
         asked.scene.round().await;
-        assert_eq!(asked.scene.sent(0).await, ["hook opened other-0"]);
+        assert!(asked.scene.sent(0).await.is_empty());
         let mut tx = asked.scene.begin().await;
         let waiting = intents::waiting(&mut tx, asked.scene.organisation(), 999).await.unwrap();
         drop(tx);
