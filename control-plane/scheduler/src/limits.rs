@@ -74,9 +74,9 @@ pub const CORRELATED_MINOR_INTENTS: i64 = 500;
 pub const COMPARED_MEMBERS: u32 = 250;
 /// Marked incidents that one transaction compares, each with its group.
 pub const MARKS_AT_ONCE: usize = 200;
-/// It takes no further one when their groups have this many members together.
+/// A transaction of follow-ups takes no further incident when its groups have this many members together.
 pub const FOLLOWED_MEMBERS: u32 = 2_000;
-/// Incidents that a later transaction of the correlator locks, when a round has more that only join, change in their group, or wait.
+/// Incidents in one later part of the correlator's plan.
 pub const LOCKED_INCIDENTS: usize = 400;
 /// Marks that one round of follow-ups reads.
 pub const MARKS_IN_ROUND: i64 = 5_000;

@@ -1,7 +1,8 @@
-//! Divides a large plan, so that no transaction locks thousands of monitors while their results wait.
+//! Divides a large plan into several transactions, because results wait for the monitors that one locks.
 //!
 //! Most decisions of a large outage concern one incident alone: it joins an open group, it changes
 //! within its group, or it stays suppressed. They are written in later parts, after all others.
+//! A new group is never divided. Neither are a monitor and those that depend on it.
 
 use super::stage::end_waits;
 use super::{Candidate, GroupRef, Input, Plan, SuppressionReason};
@@ -15,12 +16,12 @@ use uuid::Uuid;
 pub struct LaterParts {
     /// The incidents of each later transaction.
     pub parts: Vec<BTreeSet<Uuid>>,
-    /// Those of all parts, and those whose end is not due.
+    /// The incidents of all parts, and the resolved ones whose end is not due.
     pub left_out: BTreeSet<Uuid>,
 }
 
 impl LaterParts {
-    /// There are no parts unless they would have more than `size` incidents together. A group
+    /// A part has at most `size` incidents. If one part would be enough, there is none. A group
     /// that fits into one part is not divided, because its comparison would send two messages.
     pub fn new(input: &Input, plan: &Plan, size: usize, now: i64) -> Self {
         let parents = input.candidates.iter().flat_map(|it| &it.parents);

@@ -61,7 +61,7 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
         let mut all = candidate.waiting.iter();
         all.find(|waiting: &&Waiting| waiting.kind == kind && waiting.quiet == quiet)
     };
-    // The span of its record decides what suppresses it.
+    // Only the record shows whether a suppression covered the whole outage.
     if end_waits(candidate, now) {
         return Stage::Rests;
     }

@@ -1,7 +1,7 @@
 //! Steps 5 to 7 for a whole organisation: which agents to trust, and whom to notify of what.
 //!
-//! One correlator at a time holds the lease of an organisation. A round is one transaction, and in a
-//! large outage some more for the `LaterParts` of its plan:
+//! One correlator at a time holds the lease of an organisation. A round has three steps, in one
+//! transaction. In a large outage, each of the plan's `LaterParts` repeats the last two in its own.
 //!
 //! 1. `trust.rs` finds agents that fail what others see healthy. Their monitors are evaluated again
 //!    before anybody is notified.

@@ -85,7 +85,7 @@ pub async fn put_rows(
     Ok(())
 }
 
-/// Deletes the row of a region that is steadily up, or that no longer checks the monitor.
+/// Deletes the row of a region that is steadily up, or that does not check the monitor.
 pub async fn delete_row(
     tx: &mut Tx,
     organisation_id: Uuid,
