@@ -56,6 +56,18 @@ await find(page, "Slack", "/ui/notifications");
 await find(page, "invite", "/ui/settings?part=people");
 await find(page, "SSO", "/ui/manual/guides/single-sign-on");
 
+// A dialog's close event comes in a later task, and a busy browser handles the next key first.
+await ask(page, "orders");
+await page.getByRole("option", { name: /orders-api/ }).evaluate(async (option) => {
+  const closed = new Promise((resolve) => option.closest("dialog").addEventListener("close", resolve));
+  option.click();
+  await Promise.resolve();
+  document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "k", ctrlKey: true, bubbles: true }));
+  await closed;
+});
+assert.equal(await page.getByRole("dialog", { name: "Find" }).count(), 1, "the earlier dialog's close event closed this one");
+await page.keyboard.press("Escape");
+
 await ask(page, "order");
 await page.getByRole("option", { name: /Moving the racks/ }).waitFor();
 await page.keyboard.press("ArrowDown");
