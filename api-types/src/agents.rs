@@ -15,7 +15,7 @@ pub struct Agent {
     /// The fingerprint of its first key, 64 hexadecimal digits.
     pub id: String,
     pub region: String,
-    /// `enrolled`, `quarantined` (it sent contradictory results, so they are refused) or `revoked`.
+    /// `enrolled`, `quarantined` (two hosts seem to use its key, so its results are refused) or `revoked`.
     #[cfg_attr(feature = "openapi", schema(value_type = AgentState))]
     pub state: Word<AgentState>,
     /// Why the agent is quarantined or revoked.

@@ -5,7 +5,7 @@
 //!
 //! | step | modules |
 //! |---|---|
-//! | 2 assignment | [`assignment`], [`liveness`] |
+//! | 2 assignment | [`assignment`], [`liveness`], [`shared_key`] |
 //! | 4 result | [`results`] |
 //! | 5 correlation | [`correlation`], [`failure_rate`], [`vantage`], [`agreement`], [`heartbeat`] |
 //! | 6 incident | [`incident`], [`recovery`], [`subject`], [`severity`]; [`evaluation`] takes a monitor through steps 5 and 6 |
@@ -67,6 +67,7 @@ pub mod secrets;
 pub mod selection;
 pub mod series;
 pub mod severity;
+pub mod shared_key;
 pub mod sqlite_file;
 pub mod status_page;
 pub mod subject;

@@ -3,3 +3,4 @@
 pub mod ingest;
 pub mod limits;
 pub mod link;
+mod quarantine;

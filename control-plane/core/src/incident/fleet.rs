@@ -76,7 +76,7 @@ pub fn agent_quarantined(name: &str, region: &str, now: i64) -> Condition {
         "agent {name} of region {region} is quarantined, and its results are refused. Usually two \
          hosts have its key. Revoke it, and enrol each host with an empty data folder"
     );
-    let reason = "it sent two different batches with the same number";
+    let reason = "its sessions or its batches contradict each other";
     let regions = vec![without_data(region, now)];
     Failure { regions, ..Failure::warning(QUARANTINED, summary, now, reason) }.into()
 }

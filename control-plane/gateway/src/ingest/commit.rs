@@ -3,9 +3,9 @@
 use super::reports::GroupReports;
 use super::sealed::Sealed;
 use super::{Answer, BatchOutcome, IngestRefusal, write};
+use crate::quarantine::quarantine;
 use hyperverge_control_store::agents::{self, AgentState, Batch, LockedLane};
 use hyperverge_control_store::{StoreError, Tx};
-use hyperverge_logging::warn;
 use hyperverge_protocol::wire::RefusalCode;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -112,12 +112,7 @@ async fn again(tx: &mut Tx, sealed: &Sealed) -> Result<Settled, StoreError> {
     match known {
         Some(batch) if batch.payload_hash != sealed.payload_hash => {
             let reason = format!("sent two different batches as number {number} of lane {lane}");
-            let state = AgentState::Quarantined;
-            agents::set_state(tx, organisation_id, agent_id, state, &reason).await?;
-            warn!(
-                target: "audit", organisation = %organisation_id, agent = agent_id, reason,
-                "agent quarantined"
-            );
+            quarantine(tx, organisation_id, agent_id, &reason).await?;
             let message = "another batch with this number is stored; this agent is quarantined";
             let refusal = IngestRefusal::new(RefusalCode::Quarantined, message);
             Ok(Settled::Refused(refusal.fatal()))

@@ -2,12 +2,13 @@
 
 use super::{agent_keys, ahead, refusal};
 use crate::limits::TRANSACTION_ATTEMPTS;
+use crate::quarantine::quarantine;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
 use hyperverge_control_core::results::Boot;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::agents::{self, Agent, LaneMark};
+use hyperverge_control_store::agents::{self, Agent, AgentState, LaneMark};
 use hyperverge_control_store::{StoreError, assignments};
 use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
 use uuid::Uuid;
@@ -56,10 +57,18 @@ async fn try_admit(
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let ahead = ahead::follow(&mut tx, agent.organisation_id, &id, hello).await?;
+    let before = agents::lock_processes(&mut tx, agent.organisation_id, &id).await?;
+    let processes = before.after_hello(Uuid::from_slice(&hello.process_id).unwrap_or_default());
+    if processes.is_key_shared() {
+        let reason = "two processes connect with its key in turns";
+        quarantine(&mut tx, agent.organisation_id, &id, reason).await?;
+        tx.commit().await?;
+        return Ok(Err(refusal::barred(AgentState::Quarantined, Some(reason))));
+    }
     let session_id = clock::new_id();
     let said = agents::Hello {
         session_id,
-        process_id: Uuid::from_slice(&hello.process_id).unwrap_or_default(),
+        processes,
         version: &hello.version,
         host_name: &hello.host_name,
         capabilities: &hello.capabilities,
@@ -70,7 +79,7 @@ async fn try_admit(
         let code = RefusalCode::NotEnrolled;
         return Ok(Err(refusal::fatal(code, "this agent may not take part any more")));
     }
-    if agent.process_id != Some(said.process_id) {
+    if processes.newest != before.newest {
         assignments::doubt_refusals(&mut tx, agent.organisation_id, &id).await?;
     }
     let marks = agents::lanes(&mut tx, agent.organisation_id, &id).await?;

@@ -22,8 +22,8 @@ pub use keys::{
 pub use lanes::{Batch, LaneMark, find_batch, lanes, raise_lane};
 pub use leaving::{leave, set_draining};
 pub use presence::{
-    Heartbeat, Hello, begin_session, heartbeats, lose_trust, mark_found, mark_lost, regain_trust,
-    standings,
+    Heartbeat, Hello, begin_session, heartbeats, lock_processes, lose_trust, mark_found, mark_lost,
+    regain_trust, standings,
 };
 pub use reports::{SessionReport, store_reports};
 
@@ -31,7 +31,7 @@ pub use reports::{SessionReport, store_reports};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum AgentState {
     Enrolled,
-    /// It sent contradictory data. A person must check it.
+    /// Two hosts seem to use its key. A person must check it.
     Quarantined,
     /// Revoked for ever.
     Revoked,
@@ -86,8 +86,6 @@ pub struct Agent {
     /// The set that the agent says it works from.
     pub accepted_version: Option<i64>,
     pub lost_at: Option<i64>,
-    /// The process of its newest session.
-    pub process_id: Option<Uuid>,
     /// The enrolment token that it used last.
     pub token_id: Option<Uuid>,
     pub is_draining: bool,
@@ -207,7 +205,7 @@ fn read(row: &Row) -> Result<Agent, StoreError> {
     Ok(from_row!(row => Agent {
         get: organisation_id, id, public_key, region_id, region, state_reason, host_name, version,
             enrolled_at, last_heartbeat_at, session_id, wall_skew_ms, complete_through,
-            accepted_version, lost_at, process_id, token_id, is_draining, is_ephemeral, key_id,
+            accepted_version, lost_at, token_id, is_draining, is_ephemeral, key_id,
             next_key_id;
         word: state, trusted_keys;
         json: capabilities;

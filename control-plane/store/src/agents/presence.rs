@@ -5,6 +5,7 @@ use super::AgentState;
 use crate::limits::{SETTLE_AFTER_LOSS_MS, SETTLE_MS};
 use crate::{StoreError, Tx, json_text};
 use crate::{from_row, params};
+use hyperverge_control_core::shared_key::Processes;
 use hyperverge_control_core::vantage::AgentTrust;
 use uuid::Uuid;
 
@@ -12,12 +13,30 @@ use uuid::Uuid;
 #[derive(Debug, Clone)]
 pub struct Hello<'a> {
     pub session_id: Uuid,
-    pub process_id: Uuid,
+    pub processes: Processes,
     pub version: &'a str,
     pub host_name: &'a str,
     pub capabilities: &'a [String],
     /// The agent's wall clock minus the database's. People see it, and nothing else uses it.
     pub wall_skew_ms: i64,
+}
+
+/// Locks the agent, and returns the processes of its newest sessions.
+pub async fn lock_processes(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+) -> Result<Processes, StoreError> {
+    const PLAIN: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
+        process_returns AS returns FROM agents WHERE organisation_id = $1 AND id = $2";
+    const LOCKING: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
+        process_returns AS returns FROM agents WHERE organisation_id = $1 AND id = $2
+        FOR NO KEY UPDATE";
+    let sql = tx.for_update(PLAIN, LOCKING);
+    let Some(row) = tx.fetch_optional(sql, params![organisation_id, agent_id]).await? else {
+        return Ok(Processes::default());
+    };
+    Ok(from_row!(row => Processes { get: newest, replaced, returns; }))
 }
 
 /// Makes this session the agent's newest, and counts as a heartbeat. Returns false if the agent may
@@ -31,6 +50,7 @@ pub async fn begin_session(
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE agents SET session_id = $3, version = $4, host_name = $5,
             capabilities = $6, wall_skew_ms = $7, last_heartbeat_at = $8, process_id = $9,
+            replaced_process_id = $12, process_returns = $13,
             has_left = FALSE, settled_at = CASE WHEN has_left OR last_heartbeat_at IS NULL THEN $10
                 WHEN lost_at IS NOT NULL THEN $11 ELSE settled_at END
         WHERE organisation_id = $1 AND id = $2 AND state = 'enrolled'";
@@ -44,9 +64,11 @@ pub async fn begin_session(
         capabilities,
         hello.wall_skew_ms,
         now,
-        hello.process_id,
+        hello.processes.newest,
         now + SETTLE_MS,
-        now + SETTLE_AFTER_LOSS_MS
+        now + SETTLE_AFTER_LOSS_MS,
+        hello.processes.replaced,
+        hello.processes.returns
     ];
     Ok(tx.execute(SQL, values).await? == 1)
 }

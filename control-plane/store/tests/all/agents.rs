@@ -32,7 +32,7 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
                 host_name: "renamed",
                 capabilities: &["probe:http".to_owned()],
                 wall_skew_ms: -3,
-                process_id: uuid::Uuid::nil(),
+                processes: Default::default(),
             };
             assert!(agents::begin_session(&mut tx, organisation, id, &hello, 100).await.unwrap());
         }

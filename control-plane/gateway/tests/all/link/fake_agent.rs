@@ -31,6 +31,7 @@ pub(crate) struct FakeAgent {
     pub(crate) key: SigningKey,
     pub(crate) address: SocketAddr,
     pub(crate) pin: VerifyingKey,
+    pub(crate) process_id: [u8; 16],
 }
 
 /// A connection with its one stream.
@@ -43,7 +44,7 @@ pub(crate) struct FakeLink {
 
 impl FakeAgent {
     pub(crate) fn new(address: SocketAddr, pin: VerifyingKey) -> Self {
-        Self { key: SigningKey::generate(&mut clock::rng()), address, pin }
+        Self { key: SigningKey::generate(&mut clock::rng()), address, pin, process_id: [2; 16] }
     }
 
     pub(crate) fn id(&self) -> String {
@@ -63,7 +64,7 @@ impl FakeAgent {
             version: "0.1.0".into(),
             capabilities: vec!["probe:http".into()],
             boot_id: vec![1; 16].into(),
-            process_id: vec![2; 16].into(),
+            process_id: self.process_id.to_vec().into(),
             boot_time_ms: 77,
             wall_time_ms: clock::wall_ms(),
             host_name: "probe-1".into(),

@@ -103,6 +103,23 @@ async fn a_newer_session_of_a_key_ends_the_older_wherever_it_is() {
 }
 
 #[tokio::test]
+async fn two_processes_with_one_key_are_quarantined_without_any_batch() {
+    let site = Site::start().await;
+    let replica = site.beside().await;
+    let first = site.enrolled_agent("eu-west").await;
+    let second = FakeAgent { address: replica.address, process_id: [3; 16], ..first.clone() };
+    for agent in [&first, &second, &first, &second, &first] {
+        agent.session().await;
+    }
+    for agent in [&second, &first] {
+        let mut link = agent.connect().await;
+        link.send(agent_frame::Body::Hello(agent.hello())).await;
+        let refusal = link.refused(RefusalCode::Quarantined).await;
+        assert!(refusal.message.contains("two processes connect"), "{refusal:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_goodbye_ends_a_session_and_a_stop_ends_all() {
     let site = Site::start().await;
     let leaving = site.enrolled_agent("eu-west").await;
