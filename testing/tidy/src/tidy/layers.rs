@@ -32,7 +32,7 @@ const PROGRAM: Layers = &[
 const CORE: Layers = &[
     &["time_text", "words"],
     &["audit", "capacity", "client_address", "probe_metrics", "rate_limit", "sqlite_file"],
-    &["liveness", "secrets", "severity", "subject", "watchdog"],
+    &["liveness", "secrets", "severity", "shared_key", "subject", "watchdog"],
     &["agreement", "assignment"],
     &["correlation"],
     &["heartbeat", "recovery", "results", "trace", "trial", "uptime"],
