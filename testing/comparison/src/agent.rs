@@ -42,6 +42,7 @@ pub(crate) struct Run {
     /// What it pinged through.
     pub(crate) pings_by: &'static str,
     interval_ms: u64,
+    monitor_count: usize,
 }
 
 impl Agent {
@@ -55,7 +56,7 @@ impl Agent {
         seconds: u64,
     ) -> anyhow::Result<Run> {
         let (offered, interval_ms) = (workload.rate(), workload.interval_ms);
-        let known_names = workload.known_names;
+        let (known_names, monitor_count) = (workload.known_names, workload.specs.len());
         let plane = Plane::start(workload)?;
         let dir = tempfile::tempdir_in(&self.dir)?;
         let config = self.configure(dir.path(), nginx)?;
@@ -91,6 +92,7 @@ impl Agent {
             tally,
             pings_by,
             interval_ms,
+            monitor_count,
         })
     }
 
@@ -148,7 +150,8 @@ impl Run {
     ) -> anyhow::Result<Vec<f64>> {
         let late = |arrival: &Arrival| {
             let monitor = arrival.monitor().filter(|monitor| which(*monitor))?;
-            Some(monitors::late_ms(monitor, self.interval_ms, arrival.at_ms))
+            let slots = monitors::slots(monitor, self.interval_ms, self.monitor_count);
+            Some(monitors::late_ms(slots, arrival.at_ms))
         };
         Ok(nginx.arrivals(self.from_ms, self.to_ms).await?.iter().filter_map(late).collect())
     }
@@ -167,7 +170,7 @@ impl Run {
 
     /// How many slots of `gap` were due within the window.
     fn slots_within(&self, gap: &Gap) -> u64 {
-        let slots = monitors::slots(gap.monitor, self.interval_ms);
+        let slots = monitors::slots(gap.monitor, self.interval_ms, self.monitor_count);
         // Both ends as `rows` takes them: from the first millisecond to before the last.
         let first = gap.first.max(slots.first_after(self.from_ms - 1));
         let last = gap.last.min(slots.first_after(self.to_ms - 1) - 1);

@@ -1,6 +1,6 @@
 //! Generated monitors: what an agent is told to check, and a set signed for it.
 //!
-//! Anchors are the control plane's own (`Slots::spread`): spread by a hash, so
+//! Anchors are the control plane's own (`Slots::spread` and `on_tick`), so
 //! arrivals are as uneven as they are in a real region.
 
 use crate::clock;
@@ -96,7 +96,7 @@ impl Workload {
     }
 
     fn assignment(&self, index: u32, spec: &Value, starts_ms: i64) -> Assignment {
-        let slots = slots(index, self.interval_ms);
+        let slots = slots(index, self.interval_ms, self.specs.len());
         let mut spec = spec.clone();
         spec["name"] = name(index).into();
         spec["interval"] = format!("{}s", self.interval_ms / 1_000).into();
@@ -113,16 +113,15 @@ impl Workload {
     }
 }
 
-/// When the slots of monitor `index` are due.
-pub(crate) fn slots(index: u32, interval_ms: u64) -> Slots {
-    Slots::spread(id(index), i64::try_from(interval_ms).unwrap_or(i64::MAX), 0, 1)
+/// When the slots of monitor `index` among `count` are due.
+pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
+    Slots::spread(id(index), i64::try_from(interval_ms).unwrap_or(i64::MAX), 0, 1).on_tick(count)
 }
 
-/// How late something of monitor `index` came at `at_ms`, as the slot nearest to it
-/// is due by the wall clock.
-pub(crate) fn late_ms(index: u32, interval_ms: u64, at_ms: f64) -> f64 {
-    let interval = interval_ms as f64;
-    let since = (at_ms - slots(index, interval_ms).anchor_ms as f64).rem_euclid(interval);
+/// How late something came at `at_ms`, as the nearest of `slots` is due by the wall clock.
+pub(crate) fn late_ms(slots: Slots, at_ms: f64) -> f64 {
+    let interval = slots.interval_ms as f64;
+    let since = (at_ms - slots.anchor_ms as f64).rem_euclid(interval);
     if since > interval / 2.0 { since - interval } else { since }
 }
 

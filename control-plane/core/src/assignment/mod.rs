@@ -14,6 +14,7 @@ mod placement;
 mod plan;
 mod regions;
 mod slots;
+mod ticks;
 mod versions;
 
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
@@ -44,6 +45,9 @@ pub struct Input {
     /// How many monitors get new assignments at about this time, if that is more than these.
     #[serde(default)]
     pub together: usize,
+    /// How many monitors the organisation has, for [`Slots::on_tick`].
+    #[serde(default)]
+    pub monitor_count: usize,
 }
 
 /// A monitor, as the planner needs it.

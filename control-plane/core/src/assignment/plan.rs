@@ -33,7 +33,13 @@ pub fn plan(input: &Input, now: i64) -> Plan {
                 (true, Some(held)) => Slots::beside(place, held),
                 (true, None) => Slots::after(place, first),
             };
-            facts.plan_place(monitor, *region_id, slots, now, &mut plan);
+            facts.plan_place(
+                monitor,
+                *region_id,
+                slots.on_tick(input.monitor_count),
+                now,
+                &mut plan,
+            );
         }
         for assign in plan.assigns[planned..].iter_mut().filter(|_| monitor.at_once) {
             facts.hurry(assign, first);

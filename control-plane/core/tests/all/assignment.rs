@@ -1,8 +1,8 @@
 //! Random fleets that change: what the assignment planner promises whatever happens.
 
 use hyperverge_control_core::assignment::{
-    Agent, Current, Ended, Health, Input, Monitor, Plan, Reason, Region, monitors_without_votes,
-    plan,
+    Agent, Assign, Current, Ended, Health, Input, Monitor, Plan, Reason, Region,
+    monitors_without_votes, plan,
 };
 use hyperverge_protocol::monitor::Quorum;
 use proptest::prelude::*;
@@ -97,6 +97,20 @@ fn a_new_monitor_strikes_every_third_of_its_interval() {
     assert_eq!(anchors.len(), 1, "equal but for multiples of a third");
     apply(&mut input, &first);
     assert!(plan(&input, 1_000_001).is_empty());
+}
+
+#[test]
+fn checks_of_many_monitors_share_ticks_and_begin_at_once() {
+    let monitor = |n| Monitor { at_once: true, ..monitor(n, 1, 30_000, &["*"]) };
+    let exact = Input { monitors: (0..200).map(monitor).collect(), ..three_regions() };
+    let ticked = Input { monitor_count: 200, ..exact.clone() };
+    let [exact, ticked] = [exact, ticked].map(|input| plan(&input, 1_000_000).assigns);
+    assert_eq!(ticked.len(), 600);
+    let first_due = |assigns: &[Assign]| assigns.iter().map(|a| a.slots.due(a.first_slot)).min();
+    for (exact, ticked) in exact.chunks(3).zip(ticked.chunks(3)) {
+        assert!(ticked.iter().all(|assign| assign.slots.anchor_ms % 50 == 0), "{ticked:?}");
+        assert!(first_due(ticked).unwrap() < first_due(exact).unwrap() + 50, "{ticked:?}");
+    }
 }
 
 #[test]

@@ -30,6 +30,7 @@ pub(super) async fn read(
         current: current.into_iter().map(Current::from).collect(),
         ended: ended.into_iter().map(given_up).collect(),
         together: 0,
+        monitor_count: 0,
     })
 }
 

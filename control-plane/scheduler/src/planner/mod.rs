@@ -140,12 +140,15 @@ impl Planner {
         let now = tx.now().await?;
         let fleet = assignments::fleet(&mut tx, organisation_id).await?;
         let changed = assignments::unplanned(&mut tx, organisation_id, PLANNED_CHANGES).await?;
+        let count =
+            if changed.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
+        let counts = (changed.len(), usize::try_from(count).unwrap_or(usize::MAX));
         drop(tx);
         let site = Site { shared, lease, organisation_id, fleet: &fleet };
         let mut signed = 0;
         for some in changed.chunks(PLANNED_MONITORS) {
             let ids: Vec<Uuid> = some.iter().map(|one| one.monitor_id).collect();
-            let Some(sets) = site.plan(&ids, some, changed.len()).await? else { return Ok(signed) };
+            let Some(sets) = site.plan(&ids, some, counts).await? else { return Ok(signed) };
             signed += sets;
         }
         if changed.len() as i64 == PLANNED_CHANGES {
@@ -180,7 +183,7 @@ impl Planner {
 /// Plans all monitors, some at a time.
 async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
     let (mut after, mut signed) = (Uuid::nil(), 0);
-    let together = usize::try_from(count).unwrap_or(usize::MAX);
+    let count = usize::try_from(count).unwrap_or(usize::MAX);
     let mut renewed = clock::monotonic();
     loop {
         // Steps that change nothing do not renew the lease. Another replica would take it, and begin again.
@@ -196,7 +199,7 @@ async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, Planne
         drop(tx);
         let Some(last) = ids.last() else { return Ok(Some(signed)) };
         after = *last;
-        let Some(sets) = site.plan(&ids, &[], together).await? else { return Ok(None) };
+        let Some(sets) = site.plan(&ids, &[], (count, count)).await? else { return Ok(None) };
         signed += sets;
     }
 }

@@ -26,19 +26,19 @@ impl Site<'_> {
     /// monitor that changes meanwhile stays on the list. Returns how many sets were signed, or
     /// `None` if the lease was lost.
     ///
-    /// First checks are spread as for `together` monitors. If nothing has to change, this only
-    /// reads.
+    /// First checks are spread as for `together` of the organisation's `monitor_count` monitors. If
+    /// nothing has to change, this only reads.
     pub(super) async fn plan(
         &self,
         ids: &[Uuid],
         changed: &[Unplanned],
-        together: usize,
+        (together, monitor_count): (usize, usize),
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, fleet, .. } = *self;
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let input = input::read(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
-        let input = Input { together, ..input };
+        let input = Input { together, monitor_count, ..input };
         let first = plan(&input, now);
         let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
         let silent = states::up_of(&mut tx, organisation_id, without_votes).await?;

@@ -57,7 +57,7 @@ async fn a_monitor_reaches_the_agent_of_its_region_and_a_second_round_changes_no
         assert_eq!(manifest.region, "eu-west");
         assert_eq!(rows.len(), 1);
         assert_eq!(rows[0].monitor_id, monitor.as_bytes().as_slice());
-        assert_eq!(rows[0].interval_ms, 60_000);
+        assert_eq!((rows[0].interval_ms, rows[0].anchor_ms % 50), (60_000, 0));
 
         planner::round(&fixture.shared, holder).await.unwrap();
         assert_eq!(newest(&fixture).await, set);

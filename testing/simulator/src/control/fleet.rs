@@ -212,6 +212,7 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
             })
             .collect(),
         together: 0,
+        monitor_count: 0,
     }
 }
 
