@@ -1,4 +1,4 @@
-//! Lets a few checks begin together. Waking up costs an agent twice as much as a check.
+//! Lets a few checks begin together. Waking up costs an agent more than a check.
 //!
 //! Anchors lie on ticks. The more monitors there are, the shorter is the tick, so that its checks
 //! do not delay each other or reach a target in a burst.
