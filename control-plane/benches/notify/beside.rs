@@ -11,8 +11,9 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_services::notify::Pace;
 use hyperverge_control_store::deliveries::{self, NewDelivery};
+use hyperverge_ports::ReservedPort;
 use serde_json::{Value, json};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::process::Command;
 use uuid::Uuid;
 
@@ -71,9 +72,8 @@ async fn alertmanager(load: &Load) -> Measured {
     });
     // JSON is YAML.
     std::fs::write(dir.path().join("alertmanager.yml"), config.to_string()).unwrap();
-    let free = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = free.local_addr().unwrap();
-    drop(free);
+    let port = ReservedPort::reserve().unwrap();
+    let address = std::net::SocketAddr::from(([127, 0, 0, 1], port.number()));
     let _process = Command::new("prometheus-alertmanager")
         .current_dir(dir.path())
         .arg(format!("--web.listen-address={address}"))

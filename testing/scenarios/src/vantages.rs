@@ -3,6 +3,7 @@
 //! All agents of a test have one address. The process that owns a socket shows which agent it is.
 
 use anyhow::{Context, Result};
+use hyperverge_cli::fleet::ReservedPort;
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use std::io::copy;
 use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -84,6 +85,7 @@ fn hand_on(client: TcpStream, to: SocketAddr) -> std::io::Result<()> {
 #[derive(Debug)]
 pub struct Site {
     nginx: Child,
+    _ports: [ReservedPort; 2],
     /// Where they listen.
     pub addresses: [SocketAddr; 2],
     /// Both certificates, PEM.
@@ -94,8 +96,8 @@ impl Site {
     /// Starts nginx with its files in `folder`.
     pub fn start(folder: &Path, ip: IpAddr) -> Result<Self> {
         std::fs::create_dir_all(folder)?;
-        let free = || TcpListener::bind((ip, 0))?.local_addr();
-        let addresses = [free()?, free()?];
+        let ports = [ReservedPort::reserve()?, ReservedPort::reserve()?];
+        let addresses = ports.each_ref().map(|port| SocketAddr::new(ip, port.number()));
         let mut trusted = String::new();
         for name in ["new", "old"] {
             let CertifiedKey { cert, signing_key } = generate_simple_self_signed([ip.to_string()])?;
@@ -125,7 +127,7 @@ impl Site {
         let mut nginx = Command::new("nginx");
         nginx.arg("-p").arg(folder).args(["-c", "nginx.conf", "-e", "stderr"]);
         let nginx = nginx.stderr(Stdio::null()).spawn().context("starting nginx")?;
-        Ok(Self { nginx, addresses, trusted })
+        Ok(Self { nginx, _ports: ports, addresses, trusted })
     }
 }
 

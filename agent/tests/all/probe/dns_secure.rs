@@ -7,6 +7,7 @@ use bytes::Bytes;
 use hickory_resolver::proto::rr::rdata::TXT;
 use hickory_resolver::proto::rr::{RData, Record};
 use hyperverge_agent::probe::{self, ProbeSettings};
+use hyperverge_ports::ReservedPort;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use quinn::crypto::rustls::QuicServerConfig;
@@ -372,9 +373,8 @@ async fn a_server_that_speaks_only_http_1_is_no_name_server() {
 
 #[tokio::test]
 async fn a_server_that_is_not_there_or_leaves_in_the_handshake() {
-    let gone = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let address = gone.local_addr().expect("its address");
-    drop(gone);
+    let gone = ReservedPort::reserve().expect("a free port");
+    let address = gone.address().parse().expect("its address");
     let leaves = Server::raw(|mut stream| async move {
         let mut hello = [0; 64];
         drop(stream.read(&mut hello).await);

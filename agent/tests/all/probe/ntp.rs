@@ -4,6 +4,7 @@ use crate::probe::name_server::NameServer as Datagrams;
 use crate::probe::serving::{check, check_id, context_with, ended, failed, loopback, monitor};
 use hyperverge_agent::clock;
 use hyperverge_agent::probe::{self, ProbeSettings};
+use hyperverge_ports::ReservedPort;
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::probes::ntp;
@@ -158,9 +159,8 @@ async fn silence_is_a_timeout_and_a_closed_port_a_refusal() {
     let silent = Datagrams::udp(|_: &[u8]| Vec::new()).await;
     let seen = ask(&silent, json!({ "timeout": "100ms" })).await;
     failed(&seen, Reason::TimeoutProcessing);
-    let closed = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
-    let target = closed.local_addr().expect("its address").to_string();
-    drop(closed);
+    let closed = ReservedPort::reserve().expect("a free port");
+    let target = closed.address();
     failed(&check(&target, json!({ "kind": "ntp" })).await, Reason::ConnectRefused);
 }
 

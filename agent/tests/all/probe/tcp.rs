@@ -4,6 +4,7 @@ use crate::probe::serving::{Server, check_id, context, ended, failed, monitor};
 use crate::probe::tls::{Authority, serve_tls, trusting};
 use futures_util::future::join_all;
 use hyperverge_agent::probe::{self, ProbeContext};
+use hyperverge_ports::ReservedPort;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use nix::sys::socket::{MsgFlags, send};
 use serde_json::{Value, json};
@@ -166,9 +167,8 @@ async fn each_way_to_go_wrong_has_its_own_reason() {
     let hex = steps(json!([{ "expect_hex": "0a0b0c" }]));
     failed(&check_plain(&hanging(b"abc").await, hex.clone()).await, Reason::Response);
     failed(&check_plain(&hanging(b"ab").await, hex).await, Reason::TimeoutTransfer);
-    let gone = TcpListener::bind("127.0.0.1:0").expect("a free port").local_addr();
-    let gone = gone.expect("its address");
-    let target = monitor(&gone.to_string(), with(json!({}), "tcp"));
+    let gone = ReservedPort::reserve().expect("a free port");
+    let target = monitor(&gone.address(), with(json!({}), "tcp"));
     failed(&probe::run(&context(), &target, &check_id()).await, Reason::ConnectRefused);
 }
 

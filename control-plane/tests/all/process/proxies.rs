@@ -1,8 +1,9 @@
 //! The manual's examples for nginx and Caddy, with the real programs.
 
 use crate::process::client::{Client, Site};
+use hyperverge_ports::ReservedPort;
 use serde_json::json;
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -29,7 +30,8 @@ fn example(word: &str, upstream: SocketAddr) -> String {
 fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, SocketAddr) -> Command) {
     let site = Site::new();
     let program = site.serve(&[]);
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let port = ReservedPort::reserve().unwrap();
+    let address = port.address().parse().unwrap();
     let mut command = configure(site.place.path(), address, program.address);
     let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
     let mut proxy = Proxy(command.env("PATH", path).stderr(Stdio::null()).spawn().unwrap());

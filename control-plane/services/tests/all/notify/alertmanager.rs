@@ -7,10 +7,11 @@ use hyperverge_control_core::notification::{
 };
 use hyperverge_control_services::notify::remind;
 use hyperverge_control_store::{deliveries, organisations, params};
+use hyperverge_ports::ReservedPort;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use uuid::Uuid;
 
@@ -18,27 +19,24 @@ const CONFIG: &str = "route: { receiver: nobody }\nreceivers: [{ name: nobody }]
 
 /// A running Alertmanager that remembers nothing.
 struct Alertmanager {
-    port: u16,
+    port: ReservedPort,
     _dir: TempDir,
     process: Child,
 }
 
 impl Alertmanager {
     async fn new() -> Self {
-        let free = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-        let port = free.local_addr().unwrap().port();
-        drop(free);
-        Self::start(port).await
+        Self::start(ReservedPort::reserve().unwrap()).await
     }
 
-    async fn start(port: u16) -> Self {
+    async fn start(port: ReservedPort) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let config = dir.path().join("alertmanager.yml");
         std::fs::write(&config, CONFIG).unwrap();
         let process = Command::new("prometheus-alertmanager")
             .arg(format!("--config.file={}", config.display()))
             .arg(format!("--storage.path={}", dir.path().join("data").display()))
-            .arg(format!("--web.listen-address=127.0.0.1:{port}"))
+            .arg(format!("--web.listen-address={}", port.address()))
             .args(["--cluster.listen-address=", "--log.level=error"])
             .kill_on_drop(true)
             .spawn()
@@ -50,7 +48,7 @@ impl Alertmanager {
 
     /// Every alert that is active; `None` while it does not answer.
     async fn alerts(&self) -> Option<Vec<Value>> {
-        let mut stream = TcpStream::connect(("127.0.0.1", self.port)).await.ok()?;
+        let mut stream = TcpStream::connect(self.port.address()).await.ok()?;
         stream.write_all(b"GET /api/v2/alerts HTTP/1.0\r\n\r\n").await.ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await.ok()?;
@@ -83,7 +81,7 @@ async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
     let stage = Stage::new().await;
     let running = stage.run(QUICK);
     let alertmanager = Alertmanager::new().await;
-    let url = format!("http://127.0.0.1:{}", alertmanager.port);
+    let url = format!("http://{}", alertmanager.port.address());
     let config = ChannelConfig::read(ChannelKind::Alertmanager, json!({ "url": url })).unwrap();
     let channel = stage.configured(config).await;
     let incident = clock::new_id();
