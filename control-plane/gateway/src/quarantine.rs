@@ -5,7 +5,8 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::warn;
 use uuid::Uuid;
 
-/// The scheduler then opens the agent's incident, and the gateways end its sessions.
+/// Stores the state and logs it. The scheduler then opens the agent's incident, and the gateways
+/// end its sessions.
 pub(crate) async fn quarantine(
     tx: &mut Tx,
     organisation_id: Uuid,

@@ -6,6 +6,7 @@
 //! The anchor spreads the regions of a monitor evenly over the interval. It comes from the time at
 //! which the revision was first planned, or from the monitor's id. A region whose turn comes much
 //! later makes its first check at once: the slot that is under way is due at `first_due_ms`.
+//! The planner then moves the anchor to the next tick; see `ticks.rs`.
 
 use hyperverge_protocol::limits::SET_LEAD;
 use sha2::{Digest, Sha256};

@@ -1,7 +1,7 @@
 //! Lets a few checks begin together. Waking up costs an agent more than a check.
 //!
-//! Anchors lie on ticks. The more monitors there are, the shorter is the tick, so that its checks
-//! do not delay each other or reach a target in a burst.
+//! Anchors lie on ticks. A large organisation has shorter ticks, because many checks in one tick
+//! would delay each other and reach a target in a burst.
 
 use super::Slots;
 

@@ -21,8 +21,8 @@ pub struct LaterParts {
 }
 
 impl LaterParts {
-    /// A part has at most `size` incidents. If one part would be enough, there is none. A group
-    /// that fits into one part is not divided, because its comparison would send two messages.
+    /// Makes parts of at most `size` incidents. Up to `size` incidents in total stay in the first
+    /// transaction. A group that fits into one part stays whole, so that it sends one message.
     pub fn new(input: &Input, plan: &Plan, size: usize, now: i64) -> Self {
         let parents = input.candidates.iter().flat_map(|it| &it.parents);
         let parents: BTreeSet<&str> = parents.map(|parent| parent.name.as_str()).collect();
