@@ -11,7 +11,7 @@ x-hardened: &hardened
 
 x-agent: &agent
   <<: *hardened
-  image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-agent:${HYPERVERGE_VERSION:-0.4.0}
+  image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-agent:${HYPERVERGE_VERSION:-0.5.0}
   environment:
     # From your shell, if it is set there: networks that checks may reach besides public addresses.
     HYPERVERGE_EGRESS__ALLOW:
@@ -23,7 +23,7 @@ x-agent: &agent
 services:
   control-plane:
     <<: *hardened
-    image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-control-plane:${HYPERVERGE_VERSION:-0.4.0}
+    image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-control-plane:${HYPERVERGE_VERSION:-0.5.0}
     environment:
       # What the browser and links in notices use; and where agents find the link, inside this network.
       HYPERVERGE_SERVER__PUBLIC_URL: ${HYPERVERGE_PUBLIC_URL:-http://127.0.0.1:4000}
