@@ -43,7 +43,9 @@ class Collector:
             "otlp-exporter-protocol": "http",
             "otlp-exporter-compression": "gzip",
         }
-        installation.spawn([ROTEL, "start", *(f"--{name}={value}" for name, value in options.items())], "rotel.log")
+        # rotel is linked to libpython, which pyenv and conda install outside the loader's search path.
+        rotel = ["env", f"LD_LIBRARY_PATH={sysconfig.get_config_var('LIBDIR')}", str(ROTEL)]
+        installation.spawn([*rotel, "start", *(f"--{name}={value}" for name, value in options.items())], "rotel.log")
         wait_for("rotel", lambda: listens(address), START_DEADLINE)
 
     async def receive(self, _headers: Mapping[str, str], body: bytes) -> int:
