@@ -29,6 +29,20 @@ def run_here(*words: str | pathlib.Path) -> str:
     return done.stdout.strip()
 
 
+def bootstrap(path: pathlib.Path, suite: str, *packages: str) -> None:
+    """Installs a minimal Debian with the extra packages. `path` appears only when the installation is complete."""
+    subprocess.run([TREE / "scripts/set-up", "debootstrap"], check=True)
+    partial = path.with_name(f"{path.name}.partial")
+    shutil.rmtree(partial, ignore_errors=True)
+    partial.mkdir(parents=True)
+
+    include = [f"--include={','.join(packages)}"] if packages else []
+    # In its own mount namespace, an interrupted debootstrap can't leave /proc mounted.
+    run_here("unshare", "--mount", "debootstrap", "--variant=minbase", *include, suite, partial)
+    shutil.rmtree(path, ignore_errors=True)
+    partial.rename(path)
+
+
 class Root:
     def __init__(self, path: pathlib.Path) -> None:
         self.path = path
@@ -38,11 +52,8 @@ class Root:
         """A fresh copy of a base that debootstrap makes once."""
         base = FOLDER / "base"
         if not (base / "etc/debian_version").exists():
-            subprocess.run([TREE / "scripts/set-up", "debootstrap"], check=True)
             say(f"making a Debian root in {base}")
-            shutil.rmtree(base, ignore_errors=True)
-            base.parent.mkdir(parents=True, exist_ok=True)
-            run_here("debootstrap", "--variant=minbase", "bookworm", base)
+            bootstrap(base, "bookworm")
         shutil.rmtree(path, ignore_errors=True)
         run_here("cp", "--archive", base, path)
         return cls(path)
