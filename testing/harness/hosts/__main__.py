@@ -22,7 +22,7 @@ PRINTED = re.compile(r"http://(\S+)/#setup=(\w+)")
 
 def without_build(commands: str) -> str:
     """The packages are built already, because a reader's host has Rust and these have not."""
-    return re.sub(r"^(make .*|apt-get install --yes make curl)\n", "", commands, flags=re.MULTILINE)
+    return re.sub(r"^make .*\n", "", commands, flags=re.MULTILINE)
 
 
 def install(host: Host) -> re.Match[str]:
