@@ -26,6 +26,7 @@ macro_rules! debug_without_fields {
 mod agents;
 mod api_tokens;
 mod apply;
+mod audit;
 mod auth;
 mod backtests;
 mod board;

@@ -6,7 +6,7 @@ use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::password::{self, Passwords};
 use hyperverge_control_services::auth::{methods, oidc};
 use hyperverge_control_services::notify::{AccountMail, send_account_mail};
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, Tx, access, organisations, second_factors};
 use hyperverge_trust::Roots;
@@ -27,8 +27,14 @@ pub async fn recover(
     access::change_password(&mut tx, &user, &password_hash, None).await?;
     second_factors::remove(&mut tx, user.organisation, user.id).await?;
     let is_suspended = users::present_role(&mut tx, user.organisation, user.id).await?.is_none();
-    audit::about_person(&mut tx, &Author::host(user.organisation), "recovered", &user, fields([]))
-        .await?;
+    audit::about_person(
+        &mut tx,
+        &Author::host(user.organisation),
+        "recovered",
+        &user,
+        Diff::default(),
+    )
+    .await?;
     let allows_passwords =
         methods::allows_passwords(&mut tx, &settings.oidc, user.organisation).await?;
     tx.commit().await?;

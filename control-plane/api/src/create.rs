@@ -13,7 +13,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::header::{CONTENT_TYPE, ETAG, HeaderName, LOCATION};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode};
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::{Auditable, Diff};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{Tx, idempotency};
@@ -93,10 +93,13 @@ impl Create {
     }
 
     /// Commits, and answers 201 with `body`. Its `id` becomes `Location`, and its `revision`
-    /// becomes `ETag`.
-    pub async fn finish(mut self, api: &Api, body: &impl Serialize) -> Result<Response, Problem> {
-        let view = serde_json::to_value(body).map_err(Problem::internal)?;
-        record(&mut self.tx, &self.caller, &self.request.path, &view).await?;
+    /// becomes `ETag`. The audit log receives only the [`Auditable`] fields of `body`.
+    pub async fn finish(
+        mut self,
+        api: &Api,
+        body: &(impl Serialize + Auditable),
+    ) -> Result<Response, Problem> {
+        record(&mut self.tx, &self.caller, &self.request.path, body).await?;
         let json = serde_json::to_string(body).map_err(Problem::internal)?;
         if let Some(key) = &self.request.key {
             let place = sealed_answer_place(self.caller.organisation, key);
@@ -111,7 +114,13 @@ impl Create {
 }
 
 /// Writes the new resource to the audit log. Its kind comes from the path.
-async fn record(tx: &mut Tx, caller: &Caller, path: &str, view: &Value) -> Result<(), Problem> {
+async fn record(
+    tx: &mut Tx,
+    caller: &Caller,
+    path: &str,
+    resource: &impl Auditable,
+) -> Result<(), Problem> {
+    let view = resource.audit_fields();
     let kind = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let text = |name: &str| view[name].as_str().unwrap_or_default().to_owned();
     let names = ["name", "comment", "region", "text", "reason", "title"].map(text);
@@ -121,7 +130,7 @@ async fn record(tx: &mut Tx, caller: &Caller, path: &str, view: &Value) -> Resul
         kind: kind.strip_suffix('s').unwrap_or(kind),
         id: text("id"),
         name: &name,
-        changes: changes(&Value::Null, view),
+        changes: Diff::added(resource),
     };
     Ok(audit::record(tx, caller, act).await?)
 }

@@ -13,14 +13,13 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::HeaderValue;
 use http::header::ETAG;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::{Auditable, Diff};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::audit::{self, Act, Changes};
 use hyperverge_control_store::{Record, StoreError, Table, Tx, Value, sources};
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
-use serde_json::Value as JsonValue;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -44,7 +43,7 @@ impl Context<'_> {
 }
 
 /// A simple resource as answers show it, with its rules.
-pub(super) trait View: Serialize + Send + Sized {
+pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     type Row: Record;
     /// The body of a request that creates one.
     type New: Send;
@@ -161,11 +160,10 @@ pub(super) async fn put<V: View>(
     let mut at = Context { tx, caller, now };
     let Some(present) = present else {
         let view = add::<V>(&mut at, body.0()?).await?;
-        let view = serde_json::to_value(view).map_err(Problem::internal)?;
-        let changes = changes(&JsonValue::Null, &view);
+        let changes = Diff::added(&view);
         record(at.tx, &caller, "created", V::NAME, &view, changes.clone()).await?;
-        let id = view["id"].as_str().and_then(|id| id.parse().ok());
-        return Ok(Put { id, name, is_new: true, changes });
+        let id = view.audit_fields()["id"].as_str().and_then(|id| id.parse().ok());
+        return Ok(Put { id, name, is_new: true, changes: changes.into() });
     };
     let id = present.id();
     let (_, changes) = revise::<V>(&mut at, present, body.1(id)?).await?;
@@ -234,10 +232,11 @@ pub(super) async fn save<V: View>(
     let caller = at.caller;
     V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;
     V::follow(at, Some(&before), &row).await?;
-    let (old, new) = (json::<V>(at, before).await?, json::<V>(at, row.clone()).await?);
-    let changes = changes(&old, &new);
+    let old: V = show(at, Some(before)).await?;
+    let new: V = show(at, Some(row.clone())).await?;
+    let changes = Diff::between(&old, &new);
     record(at.tx, &caller, "changed", V::NAME, &old, changes.clone()).await?;
-    Ok((row, changes))
+    Ok((row, changes.into()))
 }
 
 /// Locks the row until the commit. Returns 412 if the client names another revision.
@@ -259,9 +258,10 @@ pub(super) async fn record(
     caller: &Caller,
     action: &'static str,
     kind: &str,
-    view: &JsonValue,
-    changes: Changes,
+    view: &impl Auditable,
+    changes: Diff,
 ) -> Result<(), StoreError> {
+    let view = view.audit_fields();
     let text = |name: &str| view[name].as_str().unwrap_or_default();
     let name =
         ["name", "comment", "reason", "title"].into_iter().map(text).find(|it| !it.is_empty());
@@ -278,13 +278,8 @@ pub(super) async fn record_end<V: View>(
     row: V::Row,
 ) -> Result<(), Problem> {
     let now = tx.now().await?;
-    let view = json::<V>(&mut Context { tx, caller, now }, row).await?;
-    Ok(record(tx, &caller, "deleted", V::NAME, &view, Changes::new()).await?)
-}
-
-async fn json<V: View>(at: &mut Context<'_>, row: V::Row) -> Result<JsonValue, Problem> {
-    let view: V = show(at, Some(row)).await?;
-    serde_json::to_value(view).map_err(Problem::internal)
+    let view: V = show(&mut Context { tx, caller, now }, Some(row)).await?;
+    Ok(record(tx, &caller, "deleted", V::NAME, &view, Diff::default()).await?)
 }
 
 async fn show<V: View>(at: &mut Context<'_>, row: Option<V::Row>) -> Result<V, Problem> {

@@ -8,7 +8,7 @@ use hyperverge_control_core::secrets::source::{Manager, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::secrets::{Managers, RenewError, renew_owners};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::audit::{self, Act, Author, Changes};
+use hyperverge_control_store::audit::{self, Act, Author, Diff};
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::named_secrets::{self, SECRETS, StoredSecret};
 use hyperverge_control_store::{Record, StoreError, leases, organisations};
@@ -98,7 +98,8 @@ async fn store(
             Err(unfit) => return Ok(Some(format!("its new value {unfit}"))),
             Ok(()) => {}
         }
-        let changes = Changes::from_iter([audit::new_value()]);
+        let mut changes = Diff::default();
+        changes.add_secret_change("value");
         let act = Act {
             action: "changed",
             kind: "secret",

@@ -6,11 +6,10 @@ use crate::{Api, Problem, resource};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::{Organisation, OrganisationChange};
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::people::organisation_name;
 use hyperverge_control_services::auth::oidc;
 use hyperverge_control_store::organisations;
-use serde_json::json;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -44,8 +43,8 @@ async fn change(
             "would change whom `[oidc] organisation` names; ask the operator to set it to the id";
         return Err(Problem::field("name", rule));
     }
-    let (before, after) = (json!(before), Organisation { id, name: name.to_owned() });
-    let changes = changes(&before, &json!(after));
+    let after = Organisation { id, name: name.to_owned() };
+    let changes = Diff::between(&before, &after);
     resource::record(&mut tx, &caller, "changed", "organisation", &before, changes).await?;
     tx.commit().await?;
     Ok(Json(after))

@@ -8,9 +8,8 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::{Source, SourceRename};
-use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::audit::{self, Act, Diff, Field};
 use hyperverge_control_store::sources;
-use serde_json::json;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -56,7 +55,7 @@ async fn rename(
         return Err(Problem::taken("to", "is the name of a source"));
     }
     sources::rename(&mut tx, caller.organisation, &from, &to).await?;
-    let changes = Changes::from_iter([("name".to_owned(), json!([from, to]))]);
+    let changes = Diff::between(&Field::Name(&from), &Field::Name(&to));
     let act = Act { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
     audit::record(&mut tx, &caller, act).await?;
     tx.commit().await?;

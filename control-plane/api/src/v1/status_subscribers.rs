@@ -3,13 +3,11 @@
 use crate::caller::Editor;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};
-use crate::resource::record;
 use crate::{Api, Problem, Timestamp};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
-use hyperverge_control_store::status_subscribers;
-use serde_json::json;
+use hyperverge_control_store::{audit, status_subscribers};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -54,7 +52,7 @@ async fn delete(
         return Err(Problem::not_found(NAME));
     }
     // The audit log does not store the address.
-    record(&mut tx, &caller, "deleted", NAME, &json!({ "id": id }), Default::default()).await?;
+    audit::note(&mut tx, &caller, "deleted", ("status-subscriber", id, "")).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -7,6 +7,7 @@ use crate::{Api, Problem, Timestamp, limits};
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::SuppressionState;
+use hyperverge_control_core::audit::Auditable;
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::NameChanges;
@@ -83,7 +84,7 @@ pub(super) struct Extras {
 }
 
 /// The answer of one kind.
-pub(super) trait SuppressionView: Serialize + Send {
+pub(super) trait SuppressionView: Auditable + Serialize + Send + Sync {
     const KIND: SuppressionKind;
 
     fn new(text: String, shared: types::Suppression, extras: Extras) -> Self;

@@ -26,7 +26,7 @@ pub async fn record_all(
         json!({
             "id": listed_id(clock::new_id()), "action": act.action, "kind": act.kind,
             "subject_id": act.id, "subject": act.name,
-            "changes": Value::Object(act.changes).to_string(),
+            "changes": Value::Object(act.changes.into()).to_string(),
         })
     });
     tx.execute(sql, params![caller.organisation, first, rows_text(rows)]).await.map(drop)

@@ -6,11 +6,11 @@ mod people;
 
 pub use author::Author;
 pub use many::record_all;
-pub use people::{about_person, fields, refused_sign_in, role_change, sign_in};
+pub use people::{about_person, refused_sign_in, role_change, sign_in};
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
-pub use hyperverge_control_core::audit::Changes;
+pub use hyperverge_control_core::audit::{Changes, Diff, Field};
 use hyperverge_control_core::people::Caller;
 use uuid::Uuid;
 
@@ -23,7 +23,7 @@ pub struct Act<'a> {
     pub kind: &'a str,
     pub id: String,
     pub name: &'a str,
-    pub changes: Changes,
+    pub changes: Diff,
 }
 
 /// An entry of the log.
@@ -74,7 +74,7 @@ async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<Uuid, Stor
             $5, $6, $7, $8, $9, $10)";
     let now = tx.now().await?;
     let Act { action, kind, id, name, changes } = act;
-    let changes = serde_json::Value::Object(changes).to_string();
+    let changes = serde_json::Value::Object(changes.into()).to_string();
     let entry = hyperverge_control_base::clock::new_id();
     let values = params![
         author.organisation,
@@ -92,11 +92,6 @@ async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<Uuid, Stor
     tx.execute(SQL, values).await.map(|_| entry)
 }
 
-/// The change of a secret's value, without the values.
-pub fn new_value() -> (String, serde_json::Value) {
-    ("value".to_owned(), serde_json::json!(["a secret", "another secret"]))
-}
-
 /// Like [`record`], if `action` alone says what changed.
 pub async fn note(
     tx: &mut Tx,
@@ -104,7 +99,7 @@ pub async fn note(
     action: &'static str,
     (kind, id, name): (&str, impl std::fmt::Display, &str),
 ) -> Result<(), StoreError> {
-    let (id, changes) = (id.to_string(), Changes::new());
+    let (id, changes) = (id.to_string(), Diff::default());
     record(tx, caller, Act { action, kind, id, name, changes }).await
 }
 

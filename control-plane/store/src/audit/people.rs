@@ -1,23 +1,16 @@
 //! Entries about people: sign-ins, and changes of their accounts.
 
-use super::{Act, Author, Changes, write};
+use super::{Act, Author, Diff, Field, write};
 use crate::limits::REFUSALS_AN_HOUR;
 use crate::params;
 use crate::users::User;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::Role;
-use serde_json::json;
 
 const SIGN_IN: &str = "sign-in";
 const REFUSED: &str = "was refused";
 const HOUR_MS: i64 = 3_600_000;
-
-/// Fields that had no value before.
-pub fn fields<const N: usize>(pairs: [(&str, &str); N]) -> Changes {
-    pairs.into_iter().map(|(name, value)| (name.to_owned(), json!([null, value]))).collect()
-}
 
 /// Records what `author` does with the account of `user`.
 pub async fn about_person(
@@ -25,7 +18,7 @@ pub async fn about_person(
     author: &Author,
     action: &'static str,
     user: &User,
-    changes: Changes,
+    changes: Diff,
 ) -> Result<(), StoreError> {
     let act = Act { action, kind: "person", id: user.id.to_string(), name: &user.email, changes };
     write(tx, author, act).await
@@ -38,7 +31,7 @@ pub async fn role_change(
     user: &User,
     role: Role,
 ) -> Result<(), StoreError> {
-    let changes = changes(&json!({ "role": user.role }), &json!({ "role": role }));
+    let changes = Diff::between(&Field::Role(user.role), &Field::Role(role));
     about_person(tx, author, "changed", user, changes).await
 }
 
@@ -47,9 +40,9 @@ pub async fn sign_in(
     tx: &mut Tx,
     user: &User,
     network: Network,
-    method: &str,
+    method: &'static str,
 ) -> Result<(), StoreError> {
-    let (id, changes) = (user.id.to_string(), fields([("method", method)]));
+    let (id, changes) = (user.id.to_string(), Diff::added(&Field::Method(method)));
     let act = Act { action: "signed in", kind: SIGN_IN, id, name: &user.email, changes };
     write(tx, &Author::person(user, network), act).await
 }
@@ -58,7 +51,7 @@ pub async fn sign_in(
 pub async fn refused_sign_in(
     tx: &mut Tx,
     author: &Author,
-    changes: Changes,
+    changes: Diff,
 ) -> Result<(), StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS n FROM audit_log
         WHERE organisation_id = $1 AND subject = $2 AND at > $3 AND action = 'was refused'";

@@ -31,14 +31,14 @@ const PROGRAM: Layers = &[
 
 const CORE: Layers = &[
     &["time_text", "words"],
-    &["audit", "capacity", "client_address", "probe_metrics", "rate_limit", "sqlite_file"],
+    &["capacity", "client_address", "probe_metrics", "rate_limit", "sqlite_file"],
     &["liveness", "secrets", "severity", "shared_key", "subject", "watchdog"],
     &["agreement", "assignment"],
     &["correlation"],
     &["heartbeat", "recovery", "results", "trace", "trial", "uptime"],
     &["latency", "notification"],
     &["calendar", "failure_rate", "incident", "people", "selection"],
-    &["status_page"],
+    &["audit", "status_page"],
     &["objective"],
     &["differences", "evaluation", "paging", "post_mortem", "vantage"],
     &["explain", "history"],

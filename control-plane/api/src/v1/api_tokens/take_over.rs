@@ -6,10 +6,9 @@ use crate::v1::people::Grantor;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{api_tokens, users};
-use serde_json::json;
 
 /// Makes you the person of an API token, so that it goes on when its person leaves. Its secret and
 /// its present role stay. Anybody who has a copy can still use it.
@@ -32,8 +31,8 @@ pub(super) async fn take_over(
     api_tokens::hand_over(&mut tx, organisation, &token, grantor.person, role).await?;
     let after = users::get(&mut tx, organisation, grantor.person).await?;
     let [before, after] =
-        [before, after].map(|person| json!({ "person": person.map(|one| one.email) }));
-    let (id, changes) = (id.to_string(), changes(&before, &after));
+        [&before, &after].map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
+    let (id, changes) = (id.to_string(), Diff::between(&before, &after));
     let act = Act { action: "took over", kind: "api-token", id, name: &token.name, changes };
     audit::record(&mut tx, &caller, act).await?;
     tx.commit().await?;

@@ -4,12 +4,12 @@ use super::request::Resource;
 use super::unchanged::UnchangedMonitors;
 use super::{ApplyOptions, Kind, Put};
 use crate::{Api, Problem};
+use hyperverge_control_core::audit::secret_change;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_services::secrets::SourceValues;
 use hyperverge_control_store::Tx;
-use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::audit::{self, Act, Changes, Diff, Field};
 use hyperverge_control_store::sources::{self, Owner};
-use serde_json::json;
 
 /// What all resources of a request share.
 #[derive(Clone, Copy)]
@@ -47,7 +47,7 @@ pub(super) async fn put(
     }
     let mut put = kind.put(tx, work, body, present).await?;
     if caller.role < Role::Editor {
-        put.changes.retain(|_, change| *change != audit::new_value().1);
+        put.changes.retain(|_, change| *change != secret_change());
     }
     let Some(id) = put.id else { return Ok(put) };
     // A client that names no repository leaves the resource with the one that it has.
@@ -56,9 +56,11 @@ pub(super) async fn put(
         Owner { source: wanted.source.clone(), repository: wanted.repository.clone().or(kept) };
     sources::set(tx, caller.organisation, (kind.as_ref(), &[id]), (&new, &wanted.paths)).await?;
     if present.is_some() && (owner.is_none() || rival.is_some()) {
-        let change = rival.map_or(json!([null, wanted.source]), |(_, from, to)| json!([from, to]));
-        let changes = Changes::from_iter([("applied_by".to_owned(), change)]);
-        put.changes.extend(changes.clone());
+        let changes = match rival {
+            Some((_, from, to)) => Diff::between(&Field::AppliedBy(from), &Field::AppliedBy(to)),
+            None => Diff::added(&Field::AppliedBy(&wanted.source)),
+        };
+        put.changes.extend(Changes::from(changes.clone()));
         let (kind, id) = (kind.in_audit_log(), id.to_string());
         audit::record(tx, &caller, Act { action: "changed", kind, id, name: &put.name, changes })
             .await?;

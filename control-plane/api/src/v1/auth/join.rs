@@ -11,7 +11,7 @@ use http::HeaderMap;
 use hyperverge_api_types as types;
 use hyperverge_control_services::auth::{methods, opaque, password};
 use hyperverge_control_store::StoreError;
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::links::{self, INVITATION};
 use hyperverge_control_store::users::{self, User};
 use serde::Deserialize;
@@ -67,7 +67,7 @@ pub(super) async fn join(
         StoreError::Conflict => Problem::taken("email", "already has an account; sign in"),
         other => other.into(),
     })?;
-    let changes = fields([("role", user.role.as_str())]);
+    let changes = Diff::added(&Field::Role(user.role));
     audit::about_person(&mut tx, &Author::person(&user, network), "joined", &user, changes).await?;
     let family = hyperverge_control_base::clock::new_id();
     let pair = issue(&mut tx, &api, &user, family, client_of(&headers)).await?;

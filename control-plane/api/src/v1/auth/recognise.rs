@@ -7,7 +7,7 @@ use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::methods;
 use hyperverge_control_services::auth::throttle::{Origin, Throttle};
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, known_addresses};
 
@@ -60,7 +60,7 @@ pub(in crate::v1) async fn recognise(
         }
     };
     let mut tx = api.shared.store.begin().await?;
-    let changes = fields([("method", "password"), ("reason", reason)]);
+    let changes = Diff::added(&[Field::Method("password"), Field::Reason(reason)]);
     audit::refused_sign_in(&mut tx, &Author::person(&user, network), changes).await?;
     tx.commit().await?;
     failed(problem)

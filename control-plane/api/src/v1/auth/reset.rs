@@ -7,7 +7,7 @@ use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_services::auth::{methods, opaque, password};
 use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff};
 use hyperverge_control_store::links::{self, RESET};
 use hyperverge_control_store::{access, users};
 use serde::Deserialize;
@@ -49,7 +49,7 @@ pub(super) async fn reset(
     }
     access::change_password(&mut tx, &user, &password_hash, None).await?;
     let author = Author::person(&user, network);
-    audit::about_person(&mut tx, &author, "reset the password of", &user, fields([])).await?;
+    audit::about_person(&mut tx, &author, "reset the password of", &user, Diff::default()).await?;
     tx.commit().await?;
     send_account_mail_later(&api.shared, AccountMail::about_new_password(&user));
     Ok(StatusCode::NO_CONTENT)

@@ -6,7 +6,7 @@ use super::patch::revise;
 use crate::input::JsonBody;
 use crate::v1::apply::{Applied, Put};
 use crate::{Api, Problem, returned};
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{Tx, channels};
@@ -29,7 +29,7 @@ impl Applied for Channels {
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
         let Some(id) = present else {
             let made = insert(tx, api, organisation, body.copied(&returned::CHANNEL)?).await?;
-            let changes = changes(&Value::Null, &json!(made.channel));
+            let changes = Diff::added(&made.channel);
             let (id, kind) = (made.channel.id, "channel");
             let act = Act {
                 action: "created",
@@ -39,7 +39,7 @@ impl Applied for Channels {
                 changes: changes.clone(),
             };
             audit::record(tx, &caller, act).await?;
-            return Ok(Put { id: Some(id), name, is_new: true, changes });
+            return Ok(Put { id: Some(id), name, is_new: true, changes: changes.into() });
         };
         // Only these fields get their defaults. A channel that was disabled because its receiver is
         // gone stays disabled, unless the file has `enabled`.

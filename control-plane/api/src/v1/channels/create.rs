@@ -10,6 +10,7 @@ use crate::{Api, Problem, returned};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::audit::Auditable;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel,
 };
@@ -28,6 +29,13 @@ pub(super) struct CreatedChannel {
     pub(super) channel: types::Channel,
     /// The signing secret of a webhook (`whsec_…`). It is shown only once.
     secret: Option<String>,
+}
+
+impl Auditable for CreatedChannel {
+    fn audit_fields(&self) -> serde_json::Value {
+        let Self { channel, secret: _ } = self;
+        channel.audit_fields()
+    }
 }
 
 /// Creates a channel. Only this answer has the signing secret of a webhook.

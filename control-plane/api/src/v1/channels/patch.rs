@@ -14,7 +14,7 @@ use http::header::ETAG;
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
 use hyperverge_control_base::keys::Keys;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::Tx;
@@ -26,7 +26,7 @@ use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// The fields to change. Others keep their values.
 #[derive(Deserialize, utoipa::ToSchema)]
@@ -107,17 +107,16 @@ pub(super) async fn revise(
         let mut at = Context { tx, caller: *caller, now };
         references::follow_rename(&mut at, &api.shared.keys, &present.name, &channel).await?;
     }
-    let json = |channel: Channel| serde_json::to_value(types::Channel::from_stored(channel));
-    let before = json(present).map_err(Problem::internal)?;
-    let mut changes = changes(&before, &json(channel.clone()).map_err(Problem::internal)?);
+    let before = types::Channel::from_stored(present);
+    let mut changes = Diff::between(&before, &types::Channel::from_stored(channel.clone()));
     if changes.is_empty() {
         // The answers before and after the change have the same `__redacted__`.
-        changes.insert("config".to_owned(), json!(["a secret", "another secret"]));
+        changes.add_secret_change("config");
     }
     let (id, name) = (channel.id.to_string(), channel.name.as_str());
     let act = Act { action: "changed", kind: "channel", id, name, changes: changes.clone() };
     audit::record(tx, caller, act).await?;
-    Ok((channel, changes))
+    Ok((channel, changes.into()))
 }
 
 async fn apply(

@@ -7,6 +7,7 @@ use crate::resource::{self, Context};
 use crate::v1::monitors::{NameList, rename_entry};
 use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::audit::Field;
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::subject::SubjectKind;
@@ -16,7 +17,7 @@ use hyperverge_control_store::routes::{self, ROUTES};
 use hyperverge_control_store::{StoreError, Tx, monitors, objectives, references};
 use uuid::Uuid;
 
-const NOTIFY: NameList = ("notify", |spec| &mut spec.notify);
+const NOTIFY: NameList = (|names| Field::Notify(names), |spec| &mut spec.notify);
 
 /// How many names a refusal lists.
 const SHOWN: usize = 5;

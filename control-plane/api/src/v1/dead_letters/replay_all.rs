@@ -6,10 +6,9 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, Act, Diff, Field};
 use hyperverge_control_store::{channels, deliveries};
 use hyperverge_protocol::problem::FieldProblem;
-use serde_json::json;
 
 /// Resends many dead letters.
 #[utoipa::path(post, path = "/dead-letters/replay", tag = "notification", operation_id = "replay_dead_letters",
@@ -37,7 +36,7 @@ pub(super) async fn replay_all(
     let disabled = known
         .filter(|one| one.disabled.is_some() && channel.is_none_or(|channel| channel == one.id));
     let disabled_channels = disabled.map(|channel| channel.name).collect();
-    let changes = [("replayed".to_owned(), json!([null, replayed]))].into_iter().collect();
+    let changes = Diff::added(&Field::Replayed(replayed));
     let (kind, name) = ("dead-letter", name.as_deref().unwrap_or_default());
     let act = Act { action: "resent", kind, id: String::new(), name, changes };
     audit::record(&mut tx, &caller, act).await?;

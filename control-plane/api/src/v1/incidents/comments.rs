@@ -10,6 +10,7 @@ use crate::{Api, Problem, Timestamp};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::auditable;
 use hyperverge_control_store::comments::{self, Comment};
 use hyperverge_control_store::incidents;
 use serde::Serialize;
@@ -24,6 +25,8 @@ pub(super) struct CommentView {
     at: Timestamp,
     text: String,
 }
+
+auditable!(CommentView { number, author, at, text });
 
 /// Adds a comment to an incident, also to a resolved one. The timeline and the post-mortem show it.
 #[utoipa::path(post, path = "/incidents/{id}/comments", tag = "incidents", operation_id = "comment_on_incident",

@@ -10,7 +10,7 @@ use http::StatusCode;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::evaluation;
-use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::audit::{self, Act, Diff};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::{Tx, references};
 
@@ -65,7 +65,7 @@ pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Re
     monitors::delete_all(tx, caller.organisation, all, now).await?;
     let acts = all.iter().map(|monitor| {
         let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);
-        Act { action: "deleted", kind: "monitor", id, name, changes: Changes::new() }
+        Act { action: "deleted", kind: "monitor", id, name, changes: Diff::default() }
     });
     Ok(audit::record_all(tx, caller, acts.collect()).await?)
 }

@@ -3,21 +3,18 @@
 use super::{create, judge};
 use crate::v1::apply::Put;
 use crate::{Api, Problem};
-use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::secrets::redact;
-use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::audit::{self, Act, Diff};
 use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
-use serde_json::{Value, json};
 use uuid::Uuid;
 
 #[derive(Default)]
 pub(in crate::v1) struct NewMonitors {
     /// The monitors of the organisation, with those that wait. They are counted once.
     count: Option<i64>,
-    waiting: Vec<(Uuid, MonitorSpec, Changes)>,
+    waiting: Vec<(Uuid, MonitorSpec, Diff)>,
 }
 
 impl NewMonitors {
@@ -38,9 +35,9 @@ impl NewMonitors {
         };
         let (id, spec) = create::admit(tx, api, caller, judge(draft, None), count).await?;
         self.count = Some(count + 1);
-        let (name, changes) = (spec.name.clone(), changes(&Value::Null, &json!(redact(&spec))));
+        let (name, changes) = (spec.name.clone(), Diff::added(&spec));
         self.waiting.push((id, spec, changes.clone()));
-        Ok(Put { id: Some(id), name, is_new: true, changes })
+        Ok(Put { id: Some(id), name, is_new: true, changes: changes.into() })
     }
 
     /// Stores those that wait, and returns their ids.

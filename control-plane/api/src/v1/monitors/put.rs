@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use hyperverge_api_types as types;
 use hyperverge_control_base::telemetry;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::evaluation;
@@ -113,7 +113,7 @@ pub(super) async fn revise(
     if let Some(ending) = Ending::of(&monitor.spec, &spec) {
         evaluation::end(tx, organisation, id, &monitor.spec, ending, now).await?;
     }
-    let before = serde_json::to_value(&monitor.spec).map_err(Problem::internal)?;
+    let before = monitor.spec.clone();
     monitor.revision += 1;
     uses::set(tx, organisation, id, &filled.secrets).await?;
     monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
@@ -126,8 +126,7 @@ pub(super) async fn revise(
     comparisons::expect(tx, (organisation, id), !spec.agree.is_empty()).await?;
     let monitor =
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
-    let after = serde_json::to_value(&monitor.spec).map_err(Problem::internal)?;
-    let (id, changes) = (id.to_string(), changes(&before, &after));
+    let (id, changes) = (id.to_string(), Diff::between(&before, &monitor.spec));
     let act = Act { action: "changed", kind: "monitor", id, name: &monitor.spec.name, changes };
     audit::record(tx, &caller, act).await?;
     let warnings = ability::warnings(tx, organisation, &monitor.spec).await?;

@@ -8,7 +8,7 @@ use crate::resource::{self, Context};
 use crate::v1::definitions::follow_rename;
 use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_store::audit::{self, Act};
@@ -16,7 +16,6 @@ use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::status_pages::STATUS_PAGES;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
 use hyperverge_control_store::{Record, Tx, references, states};
-use serde_json::json;
 use uuid::Uuid;
 
 /// A rename that has locked the monitors that it changes.
@@ -85,11 +84,12 @@ impl Rename {
             );
             Problem::taken("name", rule)
         })?;
-        let before = json!({ "depends_on": spec.depends_on });
+        let before = spec.depends_on.clone();
         rename_in(&mut spec.depends_on, &self.from, &self.to);
         let revision = dependent.revision + 1;
         monitors::replace(at.tx, keys, organisation, id, revision, &spec, at.now).await?;
-        let changes = changes(&before, &json!({ "depends_on": spec.depends_on }));
+        let changes =
+            Diff::between(&Field::DependsOn(&before), &Field::DependsOn(&spec.depends_on));
         let act = Act { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
         Ok(audit::record(at.tx, &at.caller, act).await?)
     }

@@ -3,16 +3,16 @@
 use crate::Problem;
 use crate::resource::Context;
 use hyperverge_control_base::keys::Keys;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{monitors, states};
 use hyperverge_protocol::monitor::MonitorSpec;
-use serde_json::json;
 use uuid::Uuid;
 
 /// A list of names in a specification, with its field.
-pub(in crate::v1) type NameList = (&'static str, fn(&mut MonitorSpec) -> &mut Vec<String>);
+pub(in crate::v1) type NameList =
+    (fn(&[String]) -> Field<'_>, fn(&mut MonitorSpec) -> &mut Vec<String>);
 
 /// Gives each of the monitors `naming` a revision that has the new name in its list.
 pub(in crate::v1) async fn rename_entry(
@@ -34,9 +34,9 @@ pub(in crate::v1) async fn rename_entry(
                 "the secrets of {name} cannot be decrypted; enter them again"
             ))
         })?;
-        let before = json!({ field: list(&mut spec) });
+        let before = list(&mut spec).clone();
         rename_in(list(&mut spec), from, to);
-        let changes = changes(&before, &json!({ field: list(&mut spec) }));
+        let changes = Diff::between(&field(&before), &field(list(&mut spec).as_slice()));
         let revision = monitor.revision + 1;
         monitors::replace(at.tx, keys, organisation, *id, revision, &spec, at.now).await?;
         let act = Act { action: "changed", kind: "monitor", id: id.to_string(), name, changes };

@@ -12,10 +12,9 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::{methods, opaque};
 use hyperverge_control_services::notify::{AccountMail, send_account_mail};
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, Act, Diff, Field};
 use hyperverge_control_store::links::{self, INVITATION, Link};
 use hyperverge_control_store::{accounts, organisations, users};
-use serde_json::json;
 
 /// Invites a person by mail, and returns the link, which works for a week. If you invite them
 /// again, only the new link works.
@@ -49,7 +48,7 @@ pub(super) async fn invite(
         expires_at: now + INVITATION_LIFE_MS,
     };
     links::put(&mut tx, INVITATION, &link, hash).await?;
-    let changes = hyperverge_control_core::audit::changes(&json!(null), &json!({"role": role}));
+    let changes = Diff::added(&Field::Role(role));
     let act = Act { action: "invited", kind: "person", id: String::new(), name: &email, changes };
     audit::record(&mut tx, &caller, act).await?;
     let name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();

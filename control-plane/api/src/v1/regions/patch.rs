@@ -9,14 +9,13 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
-use serde_json::json;
 
-const REGIONS: NameList = ("regions", |spec| &mut spec.regions);
+const REGIONS: NameList = (|names| Field::Regions(names), |spec| &mut spec.regions);
 
 /// Renames a region, or makes it private or public. Its agents and its history stay.
 #[utoipa::path(patch, path = "/regions/{id}", tag = "fleet", operation_id = "change_region",
@@ -62,8 +61,9 @@ pub(super) async fn patch(
             .await?;
         regions::rename(&mut tx, organisation, &before, &after.name, now).await?;
     }
-    let fields = |region: &Region| json!({ "name": region.name, "private": region.is_private });
-    let changes = changes(&fields(&before), &fields(&after));
+    let [old, new] = [&before, &after]
+        .map(|region| [Field::Name(&region.name), Field::Private(region.is_private)]);
+    let changes = Diff::between(&old, &new);
     let act =
         Act { action: "changed", kind: "region", id: id.to_string(), name: &after.name, changes };
     audit::record(&mut tx, &caller, act).await?;

@@ -8,12 +8,11 @@ use crate::resource::record;
 use crate::v1::apply::Put;
 use crate::{Api, Problem, returned};
 use hyperverge_api_types as types;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_services::secrets::SourceValues;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::named_secrets::SECRETS;
-use serde_json::{Value, json};
 use uuid::Uuid;
 
 pub(in crate::v1) struct Secrets;
@@ -38,9 +37,9 @@ impl Secrets {
             return Err(Problem::forbidden("only admins create a secret"));
         }
         let secret = insert(tx, api, organisation, draft, values).await?;
-        let changes = changes(&Value::Null, &json!(secret));
-        record(tx, &caller, "created", "secret", &json!(secret), changes.clone()).await?;
-        Ok(Put { id: Some(secret.id), name: secret.name, is_new: true, changes })
+        let changes = Diff::added(&secret);
+        record(tx, &caller, "created", "secret", &secret, changes.clone()).await?;
+        Ok(Put { id: Some(secret.id), name: secret.name, is_new: true, changes: changes.into() })
     }
 
     /// Deletes a secret. Returns its name, or `None` if it does not exist.

@@ -4,7 +4,7 @@ use super::{name_taken, require_unused, show};
 use crate::input::or_default;
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
-use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::secrets::named::{NAME_RULE, is_name, normal_hosts, normal_value};
@@ -16,7 +16,6 @@ use hyperverge_control_store::{Record, Tx};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
-use serde_json::json;
 use uuid::Uuid;
 
 /// The fields to change. Others keep their values. An editor can change only `value`.
@@ -72,13 +71,15 @@ pub(super) async fn revise(
     SECRETS.update(tx, organisation, &row).await.map_err(name_taken)?;
     let has_new_value = row.sealed_value != before.sealed_value;
     let new = show(tx, organisation, row).await?;
-    let mut changes = changes(&json!(old), &json!(new));
-    changes.extend(has_new_value.then(audit::new_value));
+    let mut changes = Diff::between(&old, &new);
+    if has_new_value {
+        changes.add_secret_change("value");
+    }
     let id = new.id.to_string();
     let act =
         Act { action: "changed", kind: "secret", id, name: &new.name, changes: changes.clone() };
     audit::record(tx, &caller, act).await?;
-    Ok((new, changes))
+    Ok((new, changes.into()))
 }
 
 /// Checks the `changes` of a secret against all that use it, and gives them a new value.

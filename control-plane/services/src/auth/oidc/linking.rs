@@ -3,7 +3,7 @@
 use crate::limits::SUBJECT_BYTES;
 use crate::notify::AccountMail;
 use hyperverge_control_base::settings::OidcSettings;
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::identities::{self, Identity};
 use hyperverge_control_store::links::{self, RESET};
 use hyperverge_control_store::users::User;
@@ -26,7 +26,7 @@ pub(super) async fn link(
     accounts::end_transition(tx, user).await?;
     links::forget(tx, user.organisation, RESET, &user.email).await?;
     let Identity { issuer, subject, .. } = identity;
-    let changes = fields([("issuer", issuer), ("subject", subject)]);
+    let changes = Diff::added(&[Field::Issuer(issuer), Field::Subject(subject)]);
     audit::about_person(tx, author, "linked the sign-in provider to", user, changes).await?;
     let what =
         format!("Your account is linked to an account at {issuer}, which can sign in as you.");

@@ -12,7 +12,7 @@ use hyperverge_control_core::people::{
     Decision, LocalAccount, Membership, Proof, Refusal, RoleSource, email,
 };
 use hyperverge_control_store::accounts::{self, Account};
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::identities::{self, Identity};
 use hyperverge_control_store::links::{self, INVITATION};
 use hyperverge_control_store::users::{self, User};
@@ -93,7 +93,7 @@ async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
     users::insert(tx, &user, users::NO_PASSWORD).await?;
     links::forget(tx, organisation, INVITATION, &user.email).await?;
     let author = Author::person(&user, arrival.network);
-    audit::about_person(tx, &author, "joined", &user, fields([("role", role.as_str())])).await?;
+    audit::about_person(tx, &author, "joined", &user, Diff::added(&Field::Role(role))).await?;
     settle(tx, arrival, &user, arrival.new_identity(&user), Decision::Admit(membership)).await
 }
 
@@ -150,7 +150,8 @@ async fn follow_address(
     }
     accounts::change_email(tx, &account.user, &address).await?;
     let author = Author::provider(arrival.organisation);
-    audit::about_person(tx, &author, "changed", &account.user, fields([("email", &address)])).await
+    let changes = Diff::added(&Field::Email(&address));
+    audit::about_person(tx, &author, "changed", &account.user, changes).await
 }
 
 impl Arrival<'_> {

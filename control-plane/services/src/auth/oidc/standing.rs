@@ -5,7 +5,7 @@ use crate::notify::AccountMail;
 use crate::shared::Shared;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::people::{Decision, Membership, Role};
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
 use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, access, organisations};
@@ -49,7 +49,7 @@ pub(super) async fn apply(
             identity.confirmed_at = Some(now);
             identity.check_at = identity.sealed_refresh.as_ref().map(|_| now + PROVIDER_CHECK_MS);
             if access::resume(tx, user).await? {
-                audit::about_person(tx, &author, "restored the access of", user, fields([]))
+                audit::about_person(tx, &author, "restored the access of", user, Diff::default())
                     .await?;
             }
             if role != user.role {
@@ -60,7 +60,7 @@ pub(super) async fn apply(
         Decision::Revoke(why) => {
             identity.forget_refresh_token();
             if access::revoke(tx, user).await? {
-                let changes = fields([("reason", &why.to_string())]);
+                let changes = Diff::added(&Field::Reason(&why.to_string()));
                 audit::about_person(tx, &author, "ended the access of", user, changes).await?;
             }
         }
@@ -87,7 +87,7 @@ pub(super) async fn pause(
     if is_owner || !access::suspend(tx, user).await? {
         return Ok(None);
     }
-    let changes = fields([("reason", "the sign-in provider refused the refresh token")]);
+    let changes = Diff::added(&Field::Reason("the sign-in provider refused the refresh token"));
     audit::about_person(tx, &Author::provider(user.organisation), "suspended", user, changes)
         .await?;
     Ok(Some(AccountMail {

@@ -12,7 +12,7 @@ use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::Refusal;
 use hyperverge_control_services::auth::oidc::{self, Arrival, Journey, Provider};
 use hyperverge_control_services::notify::send_account_mail_later;
-use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, login_sessions, organisations};
 use hyperverge_logging::warn;
@@ -137,8 +137,9 @@ async fn record_refusal(
 ) -> Result<String, Problem> {
     let subject = &arrival.statement.subject;
     let name = arrival.address().unwrap_or_else(|| subject.clone());
+    let reason = why.to_string();
     let changes =
-        fields([("method", "provider"), ("reason", &why.to_string()), ("subject", subject)]);
+        Diff::added(&[Field::Method("provider"), Field::Reason(&reason), Field::Subject(subject)]);
     audit::refused_sign_in(
         tx,
         &Author::visitor(arrival.organisation, name, arrival.network),

@@ -1,7 +1,20 @@
-//! Compares two versions of an object for the audit log: each field with its value before and
-//! after.
+//! Builds the contents of audit entries: each changed field, with its old and new value.
+//!
+//! An entry stores a [`Diff`], and a `Diff` can only be computed from [`Auditable`] values. Strings,
+//! raw JSON and types that merely implement `Serialize` are not auditable, so passing a response
+//! that contains a credential to the audit log is a compile error.
+//!
+//! To audit a new resource, list its fields with [`auditable!`](crate::auditable). To record a single
+//! value, add a variant to [`Field`].
+
+mod auditable;
+mod field;
+
+pub use auditable::Auditable;
+pub use field::Field;
 
 use serde_json::{Map, Value, json};
+use std::ops::Deref;
 
 /// Fields that people do not set.
 const OWN: [&str; 15] = [
@@ -21,16 +34,67 @@ const OWN: [&str; 15] = [
     "failing_since",
     "failure",
 ];
-/// Secrets that an answer shows once, and that the audit log must not have.
-const SECRET: [&str; 4] = ["secret", "token", "invitation", "link"];
 /// The size limit of a description, in bytes.
 const BYTES: usize = 32_768;
 
 /// `[before, after]` by field. Null if there was or is no value.
 pub type Changes = Map<String, Value>;
 
+/// The changes that an audit entry stores. It dereferences to [`Changes`], but is read-only.
+///
+/// ```
+/// # use hyperverge_control_core::audit::{Diff, Field};
+/// let diff = Diff::between(&Field::Name("shop"), &Field::Name("store"));
+/// assert_eq!(diff["name"], serde_json::json!(["shop", "store"]));
+/// ```
+///
+/// Arbitrary JSON is rejected:
+///
+/// ```compile_fail
+/// # use hyperverge_control_core::audit::Diff;
+/// Diff::added(&serde_json::json!({ "install_line": "echo <token> | sh" }));
+/// ```
+#[derive(Debug, Clone, Default)]
+pub struct Diff(Changes);
+
+impl Diff {
+    /// Lists the fields of `value` as having had no previous value.
+    pub fn added(value: &impl Auditable) -> Self {
+        Self(changes(&Value::Null, &value.audit_fields()))
+    }
+
+    /// Lists the fields that differ between two versions.
+    pub fn between<T: Auditable>(before: &T, after: &T) -> Self {
+        Self(changes(&before.audit_fields(), &after.audit_fields()))
+    }
+
+    /// Records that the secret in `field` was replaced, without its old or new value.
+    pub fn add_secret_change(&mut self, field: &'static str) {
+        self.0.insert(field.to_owned(), secret_change());
+    }
+}
+
+impl Deref for Diff {
+    type Target = Changes;
+
+    fn deref(&self) -> &Changes {
+        &self.0
+    }
+}
+
+impl From<Diff> for Changes {
+    fn from(diff: Diff) -> Self {
+        diff.0
+    }
+}
+
+/// The `[before, after]` placeholder for a secret that was replaced.
+pub fn secret_change() -> Value {
+    json!(["a secret", "another secret"])
+}
+
 /// The fields that differ. Those of an object are named as `policy.quorum`.
-pub fn changes(before: &Value, after: &Value) -> Changes {
+fn changes(before: &Value, after: &Value) -> Changes {
     let mut found = Changes::new();
     compare("", before, after, &mut found);
     if serde_json::to_string(&found).is_ok_and(|text| text.len() <= BYTES) {
@@ -50,7 +114,7 @@ fn compare(at: &str, before: &Value, after: &Value, found: &mut Changes) {
     };
     let names = old.keys().chain(new.keys().filter(|name| !old.contains_key(*name)));
     for name in names {
-        if at.is_empty() && (OWN.contains(&name.as_str()) || SECRET.contains(&name.as_str())) {
+        if at.is_empty() && OWN.contains(&name.as_str()) {
             continue;
         }
         let inner = if at.is_empty() { name.clone() } else { format!("{at}.{name}") };
@@ -75,10 +139,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_differs_is_there_and_no_secret() {
+    fn only_changed_fields_are_listed() {
         let before =
             json!({"id": 1, "name": "a", "policy": {"quorum": "all"}, "labels": {"x": "1"}});
-        let after = json!({"id": 2, "name": "a", "policy": {"quorum": "any"}, "secret": "s"});
+        let after = json!({"id": 2, "name": "a", "policy": {"quorum": "any"}});
         let expected = json!({"policy.quorum": ["all", "any"], "labels.x": ["1", null]});
         assert_eq!(Value::Object(changes(&before, &after)), expected);
         assert_eq!(

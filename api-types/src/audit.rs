@@ -1,0 +1,161 @@
+//! Declares which responses, and which of their fields, the audit log may store.
+//!
+//! Each declaration names every field of its struct, so a new field doesn't compile until it is
+//! added here. If the field can contain a credential, omit it (see [`CreatedApiToken`]) or redact it
+//! (see [`Channel`]).
+
+use crate::{
+    Channel, CorrectedSpan, Correction, CreatedApiToken, CreatedEnrollmentToken, Embedded,
+    MaintenanceWindow, Monitor, Objective, Organisation, Region, ReportSchedule, Route, Secret,
+    Silence, StatusPage, StatusPost, Suppression,
+};
+use hyperverge_control_core::audit::Auditable;
+use hyperverge_control_core::auditable;
+use hyperverge_control_core::notification::redact_channel;
+use hyperverge_control_core::secrets::{MARKER, redact};
+use serde_json::{Value, json};
+
+auditable!(Correction { span, monitors, labels, monitor_count, created_by, created_at });
+auditable!(MaintenanceWindow { name, shared, repeats, next_starts_at });
+auditable! {
+    Objective {
+        id, name, title, monitors, labels, target, latency, window, time_zone, count_maintenance,
+        alerts, notify, state, revision, created_at, updated_at, source,
+    }
+}
+auditable!(Organisation { id, name });
+auditable!(Region { id, name, created_at, first_agent_at, private, agents });
+auditable! {
+    ReportSchedule {
+        id, name, title, to, every, time_zone, monitors, labels, group_by, public, state, revision,
+        created_at, updated_at, source,
+    }
+}
+auditable! {
+    Route {
+        id, name, matches, channels, escalate, hours, revision, created_at, updated_at, source,
+    }
+}
+auditable! {
+    Secret {
+        id, name, hosts, source, uses, used_by, value_changed_at, refreshed_at, failing_since,
+        failure, revision, created_at, updated_at,
+    }
+}
+auditable!(Silence { comment, incident_id, shared });
+auditable! {
+    StatusPost {
+        id, page, kind, title, parts, starts_at, ends_at, incident_id, from_window, updates,
+        revision, created_at, updated_at,
+    }
+}
+
+// These are flattened into the responses above, so their fields need the same check.
+auditable!(CorrectedSpan { id, kind, starts_at, ends_at, reason });
+auditable! {
+    Suppression {
+        id, matchers, unknown_monitors, state, starts_at, ends_at, created_by, created_at, revision,
+        source,
+    }
+}
+
+impl Auditable for CreatedApiToken {
+    fn audit_fields(&self) -> Value {
+        let Self { token: _, id, name, role, expires_at } = self;
+        json!({ "id": id, "name": name, "role": role, "expires_at": expires_at })
+    }
+}
+
+impl Auditable for CreatedEnrollmentToken {
+    fn audit_fields(&self) -> Value {
+        let Self {
+            token: _,
+            install_line: _,
+            id,
+            region,
+            created_at,
+            expires_at,
+            uses,
+            ephemeral,
+            install_note,
+        } = self;
+        json!({
+            "id": id, "region": region, "created_at": created_at, "expires_at": expires_at,
+            "uses": uses, "ephemeral": ephemeral, "install_note": install_note,
+        })
+    }
+}
+
+impl Auditable for Monitor {
+    fn audit_fields(&self) -> Value {
+        let Self {
+            spec,
+            id: _,
+            revision: _,
+            created_at: _,
+            updated_at: _,
+            state: _,
+            warnings: _,
+            source: _,
+        } = self;
+        json!(Self { spec: redact(spec), ..self.clone() })
+    }
+}
+
+impl Auditable for Channel {
+    fn audit_fields(&self) -> Value {
+        let Self {
+            config,
+            id: _,
+            name: _,
+            kind: _,
+            templates: _,
+            remind_every: _,
+            time_zone: _,
+            public_key: _,
+            old_secret_until: _,
+            default: _,
+            enabled: _,
+            disabled_reason: _,
+            failing_since: _,
+            revision: _,
+            created_at: _,
+            source: _,
+        } = self;
+        let config = match config {
+            Embedded::Typed(config) => redact_channel(config).into(),
+            // Untyped JSON can't be redacted, so it is left out.
+            Embedded::Json(_) => Embedded::default(),
+        };
+        json!(Self { config, ..self.clone() })
+    }
+}
+
+impl Auditable for StatusPage {
+    fn audit_fields(&self) -> Value {
+        let Self {
+            password,
+            id: _,
+            name: _,
+            title: _,
+            published: _,
+            host: _,
+            networks: _,
+            password_changed_at: _,
+            parts: _,
+            groups: _,
+            logo: _,
+            colour: _,
+            links: _,
+            embed_in: _,
+            response_times: _,
+            maintenance: _,
+            unknown_monitors: _,
+            revision: _,
+            created_at: _,
+            updated_at: _,
+            source: _,
+        } = self;
+        json!(Self { password: password.as_ref().map(|_| MARKER.to_owned()), ..self.clone() })
+    }
+}
