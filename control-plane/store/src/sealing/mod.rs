@@ -30,9 +30,10 @@ const ROWS: i64 = 500;
 
 /// Does the work that is still to be done. Returns how many rows it changed.
 pub async fn seal_stored(store: &Store, keys: &Keys) -> Result<u64, StoreError> {
-    const DUE: &str = "SELECT name FROM upkeep WHERE name IN ('seal_secrets', 'clean_secrets')";
-    const TAKE: &str =
-        "DELETE FROM upkeep WHERE name IN ('seal_secrets', 'clean_secrets') RETURNING name";
+    const DUE: &str = "SELECT name FROM upkeep
+        WHERE name IN ('seal_secrets', 'clean_secrets', 'rewrite_audit_log')";
+    const TAKE: &str = "DELETE FROM upkeep
+        WHERE name IN ('seal_secrets', 'clean_secrets', 'rewrite_audit_log') RETURNING name";
     if store.read().await?.fetch_all(DUE, params![]).await?.is_empty() {
         return Ok(0);
     }
@@ -47,11 +48,17 @@ pub async fn seal_stored(store: &Store, keys: &Keys) -> Result<u64, StoreError> 
     if due.is_empty() {
         return Ok(0);
     }
+    let is_due = |work: &str| due.iter().any(|name| name == work);
     let mut changed = 0;
-    if due.iter().any(|name| name == "seal_secrets") {
+    if is_due("seal_secrets") {
         changed += seal_first_version(&mut tx, keys).await?;
     }
-    changed += clean(&mut tx, keys).await?;
+    if is_due("seal_secrets") || is_due("clean_secrets") {
+        changed += clean(&mut tx, keys).await?;
+    }
+    if is_due("rewrite_audit_log") {
+        rewrite_audit_log(&mut tx).await?;
+    }
     tx.commit().await?;
     Ok(changed)
 }
@@ -94,6 +101,14 @@ async fn clean(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
         + rewrite(tx, subscribers, rewritten!("status_subscribers")).await?
         + rewrite(tx, results, rewritten!("checks", "segments")).await?
         + rewrite(tx, copies, of_copies).await?)
+}
+
+/// Discards the old versions of audit entries that a PostgreSQL migration has scrubbed.
+async fn rewrite_audit_log(tx: &mut Tx) -> Result<(), StoreError> {
+    for sql in rewritten!("audit_log") {
+        tx.execute(sql, params![]).await?;
+    }
+    Ok(())
 }
 
 /// Runs the statements of [`rewritten!`] if they are needed. Returns `changed`.

@@ -1,0 +1,112 @@
+//! Credentials appear in API responses, but never in the audit log or in idempotency records.
+
+use axum::body::Body;
+use http::Request;
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_store::{Dialect, params};
+use hyperverge_test_fixtures::editor::{Editor, page};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::{Value, json};
+
+/// Creates a resource with an `Idempotency-Key`, so that the response is stored too.
+async fn create(owner: &Editor, collection: &str, body: Value) -> Value {
+    let request = Request::post(format!("/api/v1/{collection}"))
+        .header("authorization", format!("Bearer {}", owner.token))
+        .header("content-type", "application/json")
+        .header("idempotency-key", collection)
+        .body(Body::from(body.to_string()));
+    owner.app.send(request.unwrap()).await.expect(201).json()
+}
+
+/// Returns the sorted field names of the latest audit entry.
+async fn latest_fields(owner: &Editor) -> Vec<String> {
+    let log = owner.get("/api/v1/audit-log").await;
+    log["items"][0]["changes"].as_object().unwrap().keys().cloned().collect()
+}
+
+async fn assert_not_stored(owner: &Editor, credential: &str) {
+    const SQL: &str = "SELECT subject_id || subject || changes AS text FROM audit_log
+        UNION ALL SELECT body FROM idempotency_keys";
+    let mut tx = owner.app.shared.store.read().await.unwrap();
+    let rows = tx.fetch_all(SQL, params![]).await.unwrap();
+
+    assert!(!rows.is_empty());
+    for row in rows {
+        let text: String = row.get("text").unwrap();
+        assert!(!text.contains(credential), "{credential} is stored in {text}");
+    }
+}
+
+#[tokio::test]
+async fn enrolment_token_is_audited_without_its_install_command() {
+    let packages = tempfile::tempdir().unwrap();
+    std::fs::write(packages.path().join("hyperverge-agent_1.0.0-1_amd64.deb"), "").unwrap();
+
+    on_both(async |store| {
+        let owner = Editor::new(store).await;
+        let mut settings = Settings::clone(&owner.app.shared.settings());
+        settings.server.agent_packages = packages.path().display().to_string();
+        settings.server.public_url = "https://monitor.example.com".to_owned();
+        owner.app.shared.change_settings(settings);
+        // The trigger that scrubs the entries of older replicas would hide a regression here.
+        let mut tx = owner.app.shared.store.begin().await.unwrap();
+        let drop_trigger = match tx.dialect() {
+            Dialect::Sqlite => "DROP TRIGGER audit_log_scrub_install_line",
+            Dialect::Postgres => "DROP TRIGGER audit_log_scrub_install_line ON audit_log",
+        };
+        tx.execute(drop_trigger, params![]).await.unwrap();
+        tx.commit().await.unwrap();
+
+        let created = create(&owner, "enrollment-tokens", json!({ "region": "eu-west" })).await;
+
+        let token = created["token"].as_str().unwrap();
+        assert!(created["install_line"].as_str().unwrap().contains(token));
+        assert_not_stored(&owner, token).await;
+        assert_eq!(latest_fields(&owner).await, ["ephemeral", "expires_at", "region"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn generated_credentials_are_not_audited() {
+    on_both(async |store| {
+        let owner = Editor::new(store).await;
+
+        let token = create(&owner, "api-tokens", json!({ "name": "ci", "role": "editor" })).await;
+        assert_eq!(latest_fields(&owner).await, ["name", "role"]);
+
+        let body = json!({ "email": "ada@example.com", "role": "viewer" });
+        let person = create(&owner, "people", body).await;
+        assert_eq!(latest_fields(&owner).await, ["role"]);
+
+        let body = json!({ "name": "hook", "kind": "webhook",
+            "config": { "url": "https://example.com/hook" } });
+        let channel = create(&owner, "channels", body).await;
+
+        for credential in [&token["token"], &person["invitation"], &channel["secret"]] {
+            assert_not_stored(&owner, credential.as_str().unwrap()).await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn submitted_credentials_are_not_audited() {
+    const PASSWORD: &str = "pl4nted-correct-horse";
+    on_both(async |store| {
+        let owner = Editor::new(store).await;
+
+        owner.monitor("shop", json!({ "http": { "auth": { "bearer": PASSWORD } } })).await;
+        let secret = json!({ "name": "KEY", "hosts": ["example.com"], "value": PASSWORD });
+        create(&owner, "secrets", secret).await;
+        let url = format!("https://example.com/hook?token={PASSWORD}");
+        let channel = json!({ "name": "hook", "kind": "webhook", "config": { "url": url } });
+        create(&owner, "channels", channel).await;
+        let mut status_page = page(&["shop"]);
+        status_page["password"] = json!(PASSWORD);
+        create(&owner, "status-pages", status_page).await;
+
+        assert_not_stored(&owner, PASSWORD).await;
+    })
+    .await;
+}

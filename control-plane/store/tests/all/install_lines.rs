@@ -1,0 +1,114 @@
+//! Migration 0041 removes the install commands, and so the enrolment tokens, that version 0.4.0
+//! stored in the audit log.
+
+use crate::keys::keys;
+use hyperverge_control_base::clock;
+use hyperverge_control_store::audit::{self, Filter};
+use hyperverge_control_store::{Dialect, Store, params, sealing};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::{Value, json};
+use std::time::Duration;
+use uuid::Uuid;
+
+const TOKEN: &str = "pl4nted-enrolment-token";
+const ORGANISATION: Uuid = Uuid::from_u128(1);
+
+const SQLITE_MIGRATION: &str =
+    include_str!("../../../../migrations/sqlite/0041_install_lines_compatible.sql");
+/// Wrapped in a `DO` block, because a prepared statement can't contain several commands.
+const POSTGRES_MIGRATION: &str = concat!(
+    "DO $migration$ BEGIN ",
+    include_str!("../../../../migrations/postgres/0041_install_lines_compatible.sql"),
+    " END $migration$"
+);
+
+async fn execute(store: &Store, sql: &'static str) {
+    let mut tx = store.begin().await.unwrap();
+    tx.execute(sql, params![]).await.unwrap();
+    tx.commit().await.unwrap();
+}
+
+/// Runs the cleanup that a control plane performs when it starts.
+async fn run_upkeep(store: &Store) {
+    sealing::seal_stored(store, &keys()).await.unwrap();
+    while !store.overwrite_unused(Duration::from_secs(1)).await.unwrap().is_done {}
+}
+
+/// Writes an audit entry the way version 0.4.0 does.
+async fn insert_old_entry(store: &Store) {
+    const SQL: &str = "INSERT INTO audit_log
+        VALUES ($1, $2, 1, $2, 'ada', '', 'created', 'enrollment-token', '', 'eu-west', $3)";
+    let line = format!("f=$(mktemp) && echo {TOKEN} | sh \"$f\"");
+    let changes = json!({ "install_line": [null, line], "region": [null, "eu-west"] });
+
+    let mut tx = store.begin().await.unwrap();
+    tx.execute(SQL, params![ORGANISATION, clock::new_id(), changes.to_string()]).await.unwrap();
+    tx.commit().await.unwrap();
+}
+
+async fn assert_one_scrubbed_entry(store: &Store) {
+    let filter = Filter { to: i64::MAX, ..Filter::default() };
+    let mut tx = store.read().await.unwrap();
+    let entries = audit::page(&mut tx, ORGANISATION, &filter, Uuid::max(), 10).await.unwrap();
+
+    let [entry] = entries.as_slice() else { panic!("expected one entry: {entries:?}") };
+    assert_eq!((entry.actor.as_str(), entry.subject.as_str()), ("ada", "eu-west"));
+    assert_eq!(Value::Object(entry.changes.clone()), json!({ "region": [null, "eu-west"] }));
+}
+
+/// Searches SQLite's database file and write-ahead log, or PostgreSQL's file for the table.
+async fn is_token_on_disk(store: &Store) -> bool {
+    const SQLITE_FILE: &str = "SELECT file FROM pragma_database_list WHERE name = 'main'";
+    const POSTGRES_TABLE: &str =
+        "SELECT pg_read_binary_file(pg_relation_filepath('audit_log')) AS bytes";
+    let mut tx = store.begin().await.unwrap();
+    let bytes: Vec<u8> = match store.dialect() {
+        Dialect::Sqlite => {
+            let row = tx.fetch_optional(SQLITE_FILE, params![]).await.unwrap().unwrap();
+            let file: String = row.get("file").unwrap();
+            [format!("{file}-wal"), file].map(|path| std::fs::read(path).unwrap()).concat()
+        }
+        Dialect::Postgres => {
+            tx.execute("CHECKPOINT", params![]).await.unwrap();
+            let row = tx.fetch_optional(POSTGRES_TABLE, params![]).await.unwrap().unwrap();
+            row.get("bytes").unwrap()
+        }
+    };
+    String::from_utf8_lossy(&bytes).contains(TOKEN)
+}
+
+#[tokio::test]
+async fn migration_erases_existing_tokens_from_entries_and_files() {
+    on_both(async |store| {
+        let (drop_trigger, migration) = match store.dialect() {
+            Dialect::Sqlite => ("DROP TRIGGER audit_log_scrub_install_line", SQLITE_MIGRATION),
+            Dialect::Postgres => {
+                ("DROP TRIGGER audit_log_scrub_install_line ON audit_log", POSTGRES_MIGRATION)
+            }
+        };
+        // Finish the upkeep of earlier migrations, which would otherwise erase the token too.
+        run_upkeep(&store).await;
+        execute(&store, drop_trigger).await;
+        insert_old_entry(&store).await;
+        assert!(is_token_on_disk(&store).await, "the test must be able to find the token");
+
+        execute(&store, migration).await;
+        assert_one_scrubbed_entry(&store).await;
+
+        run_upkeep(&store).await;
+        assert_one_scrubbed_entry(&store).await;
+        assert!(!is_token_on_disk(&store).await, "{:?} kept the token", store.dialect());
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn older_replica_cannot_store_a_token_after_the_migration() {
+    on_both(async |store| {
+        insert_old_entry(&store).await;
+
+        assert_one_scrubbed_entry(&store).await;
+        assert!(!is_token_on_disk(&store).await, "{:?} stored the token", store.dialect());
+    })
+    .await;
+}
