@@ -5,11 +5,12 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const SHIPPED: &str = include_str!("../../../packaging/config/agent.toml");
-/// The files of formats 1, 2 and 3. Installations have them, with changes of their own.
-const RELEASED: [&str; 3] = [
+/// The files of formats 1 to 4. Installations have them, with changes of their own.
+const RELEASED: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/agent.toml"),
     include_str!("../../../testing/scenarios/released/format-2/agent.toml"),
     include_str!("../../../testing/scenarios/released/format-3/agent.toml"),
+    include_str!("../../../testing/scenarios/released/format-4/agent.toml"),
 ];
 
 /// The file with each `#key = value` set; prose has a blank after its `#`.

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Client;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 const PREFIX: &str = "/api/v1/";
 /// The API's own description, which is recorded too. [`crate::contract`] compares it.
@@ -14,8 +14,15 @@ const AGEING: [&str; 4] = ["message", "reason", "since", "state"];
 const COMPOSED: [&str; 6] = ["arithmetic", "rebuilt_from", "summary", "unknown", "why", "with"];
 
 /// Answers about the moment of the request, which no recording can hold.
-const PRESENT: [&str; 6] =
-    ["board", "board/checks", "capacity", "me/sessions", "metrics/probes", "region-differences"];
+const PRESENT: [&str; 7] = [
+    "board",
+    "board/checks",
+    "board/page",
+    "capacity",
+    "me/sessions",
+    "metrics/probes",
+    "region-differences",
+];
 
 /// Where a browser is sent to sign in, and comes back from it.
 const BROWSERS: &str = "auth/oidc/";
@@ -96,11 +103,34 @@ pub async fn differences(client: &Client, recorded: &Map<String, Value>) -> Resu
     };
     for (path, recorded) in recorded.iter().filter(|(path, _)| is_stored(path)) {
         match ask(client, path).await {
+            Ok(answer) if path.starts_with("audit-log") => {
+                let expected = comparable_audit_log(recorded)?;
+                compare(path, &[], &expected, &comparable_audit_log(&answer)?, &mut found);
+            }
             Ok(answer) => compare(path, varying(path), recorded, &answer, &mut found),
             Err(error) => found.push(format!("GET {path}: {error:#}")),
         }
     }
     Ok(found)
+}
+
+/// Converts an audit log page or export (JSON Lines) to a page without install commands.
+///
+/// Version 0.4.0 logged these commands with their enrolment tokens, so an upgrade scrubs them.
+fn comparable_audit_log(response: &Value) -> Result<Value> {
+    let mut page = match response {
+        Value::String(export) => {
+            let entries = export.lines().map(serde_json::from_str::<Value>);
+            json!({ "items": entries.collect::<Result<Vec<_>, _>>()? })
+        }
+        page => page.clone(),
+    };
+    for entry in page["items"].as_array_mut().into_iter().flatten() {
+        if let Some(changes) = entry["changes"].as_object_mut() {
+            changes.remove("install_line");
+        }
+    }
+    Ok(page)
 }
 
 /// An answer that is not JSON is one text.
@@ -118,12 +148,17 @@ fn varying(path: &str) -> &'static [&'static str] {
         // A report may have come while no control plane was running, so the next one is awaited.
         Some("heartbeat") => &["due_at"],
         Some("people") => &["seen_at"],
-        Some("access") => &["sessions"],
+        // Expired sessions and tokens are omitted.
+        Some("access") => &["enrollment_tokens", "sessions"],
         // These compare the agents with the control plane that answers.
         Some("versions") => &["control_plane", "lacks"],
         // These reach up to the present.
         Some("history") => &["days", "uptime"],
         Some("lanes") => &["spans", "to"],
+        // An overdue escalation step is reported as due now.
+        Some("follow-ups") => &["at"],
+        // A repeating window starts and ends as time passes.
+        _ if path.starts_with("maintenance-windows") => &["next_starts_at", "state"],
         _ if path.starts_with("objectives") => &["state"],
         _ if path.starts_with("report-schedules") => &["next_at"],
         _ => &[],
@@ -166,7 +201,6 @@ fn compare(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     fn found(recorded: Value, answer: Value) -> Vec<String> {
         let mut found = Vec::new();

@@ -32,7 +32,7 @@ pub async fn lose_agents(path: &Path) -> Result<()> {
     execute(path, "UPDATE agents SET lost_at = last_heartbeat_at WHERE lost_at IS NULL").await
 }
 
-async fn execute(path: &Path, sql: &'static str) -> Result<()> {
+pub(crate) async fn execute(path: &Path, sql: &'static str) -> Result<()> {
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
     sqlx::query(sql).execute(&mut database).await?;

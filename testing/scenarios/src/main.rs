@@ -76,9 +76,12 @@ async fn record(released: &Path, folder: &Path, postgres: bool, format: u8) -> R
         1 => None,
         _ => Some(installation::furnish_format_2(&bed).await?),
     };
+    let enrollment_token =
+        if format >= 4 { Some(installation::furnish_format_4(&mut bed).await?) } else { None };
+    // Format 3 comes last, because the control plane must stop before its escalation finishes.
     if format >= 3 {
         installation::furnish_format_3(&bed).await?;
     }
-    installation::pack(&mut bed, credentials, folder).await?;
+    installation::pack(&mut bed, credentials, enrollment_token, folder).await?;
     bed.finish().await
 }

@@ -34,13 +34,36 @@ impl ScratchDatabase {
         self.server.clone().database(&self.name).to_url_lossy().to_string()
     }
 
-    /// Runs the statements of a dump in it.
-    pub(crate) async fn load(&self, dump: &str) -> Result<()> {
-        let options = self.server.clone().database(&self.name);
-        let mut connection = PgConnection::connect_with(&options).await?;
-        let statements = sqlx::AssertSqlSafe(dump.to_owned());
-        sqlx::raw_sql(statements).execute(&mut connection).await.context("loading the dump")?;
+    /// Runs SQL statements, such as a dump, in this database.
+    pub(crate) async fn run_script(&self, script: &str) -> Result<()> {
+        let mut connection = self.connect().await?;
+        let statements = sqlx::AssertSqlSafe(script.to_owned());
+        sqlx::raw_sql(statements).execute(&mut connection).await.context("running SQL")?;
         Ok(connection.close().await?)
+    }
+
+    /// Returns the names of the tables in which a row contains `text`.
+    pub(crate) async fn tables_containing(&self, text: &str) -> Result<Vec<String>> {
+        const TABLES: &str =
+            "SELECT quote_ident(tablename) FROM pg_tables WHERE schemaname = 'public'";
+        let mut connection = self.connect().await?;
+        let tables: Vec<String> = sqlx::query_scalar(TABLES).fetch_all(&mut connection).await?;
+
+        let mut found = Vec::new();
+        for table in tables {
+            let sql = format!("SELECT 1 FROM {table} t WHERE strpos(t::text, $1) > 0 LIMIT 1");
+            let query = sqlx::query(sqlx::AssertSqlSafe(sql)).bind(text);
+            if query.fetch_optional(&mut connection).await?.is_some() {
+                found.push(table);
+            }
+        }
+        connection.close().await?;
+        Ok(found)
+    }
+
+    async fn connect(&self) -> Result<PgConnection> {
+        let options = self.server.clone().database(&self.name);
+        Ok(PgConnection::connect_with(&options).await?)
     }
 
     /// Drops it, whoever is still connected.

@@ -82,10 +82,15 @@ async fn make_flow(bed: &Bed) -> Result<()> {
 async fn make_job(bed: &Bed) -> Result<String> {
     let job = json!({ "name": "backup", "kind": "heartbeat", "target": "backup" });
     let job = bed.client.create_monitor(&job).await?;
-    let heartbeat: Value = bed.client.get(&format!("monitors/{job}/heartbeat")).await?;
-    let path = path_of(&text(&heartbeat, "url")?)?;
+    let path = ping_path(bed, &job).await?;
     post_form(bed, &path, "12 files").await?;
     Ok(path)
+}
+
+/// Returns the path of a heartbeat monitor's ping URL.
+pub(super) async fn ping_path(bed: &Bed, monitor_id: &str) -> Result<String> {
+    let heartbeat: Value = bed.client.get(&format!("monitors/{monitor_id}/heartbeat")).await?;
+    path_of(&text(&heartbeat, "url")?)
 }
 
 /// Invites an admin, whose token creates another token. Returns the admin's id and that token.
@@ -118,6 +123,6 @@ fn path_of(url: &str) -> Result<String> {
     Ok(reqwest::Url::parse(url)?.path().to_owned())
 }
 
-fn text(answer: &Value, field: &str) -> Result<String> {
+pub(super) fn text(answer: &Value, field: &str) -> Result<String> {
     answer[field].as_str().map(str::to_owned).with_context(|| format!("no {field} in {answer}"))
 }

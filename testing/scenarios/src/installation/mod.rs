@@ -3,8 +3,10 @@
 //! [`furnish()`] makes one of everything that an installation stores. [`pack()`] writes it into a folder
 //! with the answers of its API. [`open()`] starts from such a folder with other programs.
 
+mod api;
 mod format_2;
 mod format_3;
+mod format_4;
 mod furnish;
 mod open;
 mod pack;
@@ -12,6 +14,7 @@ mod releases;
 
 pub use format_2::{ADMIN, Credentials, furnish_format_2, post_form};
 pub use format_3::{check_format_3, furnish_format_3};
+pub use format_4::{RecordedToken, check_format_4, furnish_format_4};
 pub use furnish::{OUTAGE, furnish};
 pub use open::{open, read_record};
 pub use pack::pack;
@@ -24,6 +27,8 @@ use std::net::{IpAddr, Ipv4Addr};
 /// Where the targets of a recorded installation listen. Today's agents may not probe this address, so a
 /// test never reaches a program that happens to use an old target's port.
 pub const TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 83, 0, 1));
+/// Where the targets listen after the upgrade.
+const NEW_TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 /// One agent each.
 pub const REGIONS: [&str; 2] = ["eu-west", "us-east"];
 /// What an installation needs to give the same answers again, whenever and on whatever port it is opened.
@@ -49,6 +54,8 @@ pub struct Recorded {
     pub away_until: String,
     /// Format 1 has none.
     pub credentials: Option<Credentials>,
+    /// Present from format 4 on.
+    pub enrollment_token: Option<RecordedToken>,
     /// The API's answers by path.
     pub answers: Map<String, Value>,
 }

@@ -34,7 +34,7 @@ pub async fn open(archive: &Path) -> Result<(Bed, Recorded)> {
     let mut postgres = None;
     if dump.exists() {
         let database = ScratchDatabase::create(&mut place).await?;
-        database.load(&std::fs::read_to_string(&dump)?).await?;
+        database.run_script(&std::fs::read_to_string(&dump)?).await?;
         postgres = Some(database);
     }
     let receiver = Receiver::start(&folder.path().join("receiver")).await?;

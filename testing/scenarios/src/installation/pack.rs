@@ -1,6 +1,6 @@
 //! Writes an installation into a folder, with the answers of its API.
 
-use super::{API_ONLY, Credentials, DUMP_FILE, RECORD_FILE, Recorded};
+use super::{API_ONLY, Credentials, DUMP_FILE, RECORD_FILE, Recorded, RecordedToken};
 use crate::{Bed, WEBHOOK_CHANNEL, answers, clock};
 use anyhow::{Context, Result, ensure};
 use std::path::Path;
@@ -15,6 +15,7 @@ const AWAY: Duration = Duration::from_secs(6);
 pub async fn pack(
     bed: &mut Bed,
     credentials: Option<Credentials>,
+    enrollment_token: Option<RecordedToken>,
     folder: &Path,
 ) -> Result<Recorded> {
     bed.control_plane.terminate().await?;
@@ -31,7 +32,8 @@ pub async fn pack(
     bed.control_plane.terminate().await?;
 
     let webhook_secret = bed.receiver()?.secret(WEBHOOK_CHANNEL)?;
-    let recorded = Recorded { webhook_secret, away_since, away_until, credentials, answers };
+    let recorded =
+        Recorded { webhook_secret, away_since, away_until, credentials, enrollment_token, answers };
     std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
     copy_files(bed, folder)?;
     let text = serde_json::to_vec_pretty(&recorded)?;

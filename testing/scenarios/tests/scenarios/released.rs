@@ -9,7 +9,8 @@ use hyperverge_e2e::installation::{
     self, ADMIN, API_ONLY, Credentials, OUTAGE, REGIONS, Recorded, Release,
 };
 use hyperverge_e2e::search::files_with;
-use hyperverge_e2e::{Bed, WEBHOOK_CHANNEL, answers};
+use hyperverge_e2e::{Bed, WEBHOOK_CHANNEL, answers, clock};
+use jiff::SignedDuration;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
@@ -18,6 +19,9 @@ use std::time::Duration;
 const TOKEN: &str = "a-token";
 /// The exact answers that differ because charts show the sum of the phases (docs/upgrades.md).
 const CORRECTED: &str = include_str!("../../released/format-2/corrected.txt");
+/// For this long after a recording, the API treats the stopped agents as lagging, and therefore
+/// reports healthy monitors as `unknown`.
+const AGENTS_LAG_FOR: SignedDuration = SignedDuration::from_hours(6);
 const WITHIN: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -50,9 +54,24 @@ async fn format_3_on_postgresql_opens_whole() -> Result<()> {
     open(3, "postgres.tar.gz").await
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn format_4_on_sqlite_opens_whole() -> Result<()> {
+    open(4, "sqlite.tar.gz").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn format_4_on_postgresql_opens_whole() -> Result<()> {
+    open(4, "postgres.tar.gz").await
+}
+
 async fn open(format: u8, archive: &str) -> Result<()> {
     let archive = Release::of_format(format)?.folder.join(archive);
     let (mut bed, recorded) = installation::open(&archive).await?;
+    if let Some(token) = &recorded.enrollment_token {
+        // Proves that the search after the upgrade is able to find the token.
+        let locations = token.find_in_database(&bed).await?;
+        ensure!(!locations.is_empty(), "the recording should contain a plain-text enrolment token");
+    }
     bed.control_plane.set_roles(Some(API_ONLY));
     let database = bed.control_plane.database();
     // An upgrade from format 3 encrypts nothing, so it waits for no older control plane.
@@ -61,15 +80,16 @@ async fn open(format: u8, archive: &str) -> Result<()> {
     } else {
         bed.control_plane.start().await?;
     }
-    let mut different = answers::differences(&bed.client, &recorded.answers).await?;
-    different.retain(|found| !CORRECTED.lines().any(|line| line == found.as_str()));
-    ensure!(different.is_empty(), "the API's answers differ:\n{}", different.join("\n"));
+    compare_responses(&bed, &recorded).await?;
     if let Some(credentials) = &recorded.credentials {
         use_credentials(&bed, credentials).await?;
     }
     let monitor = bed.id_of("monitors", OUTAGE).await?;
     move_to_this_test(&bed, &monitor).await?;
     bed.control_plane.terminate().await?;
+    if let Some(token) = &recorded.enrollment_token {
+        token.extend_expiry(&bed).await?;
+    }
     bed.control_plane.set_roles(None);
     // With a provider, only an account that is known to have a password counts as local.
     bed.control_plane.set_variable("HYPERVERGE_OIDC__ISSUER", &bed.target.url());
@@ -86,11 +106,28 @@ async fn open(format: u8, archive: &str) -> Result<()> {
     if format >= 3 {
         installation::check_format_3(&bed, recorded.away_until.parse()?).await?;
     }
+    if format >= 4 {
+        let token = recorded.enrollment_token.as_ref().context("no enrolment token is recorded")?;
+        installation::check_format_4(&bed, token).await?;
+    }
     until_nothing_is_readable(&database).await?;
     for region in REGIONS {
         until_spool_is_delivered(&bed, &monitor, region, &recorded).await?;
     }
     bed.finish().await
+}
+
+/// Checks that the upgraded API returns the recorded responses.
+async fn compare_responses(bed: &Bed, recorded: &Recorded) -> Result<()> {
+    let mut different = answers::differences(&bed.client, &recorded.answers).await?;
+    different.retain(|found| !CORRECTED.lines().any(|line| line == found.as_str()));
+
+    let age = clock::wall().duration_since(recorded.away_until.parse()?);
+    if age < AGENTS_LAG_FOR {
+        different.retain(|found| !found.ends_with(r#"verdict: was "up", is "unknown""#));
+    }
+    ensure!(different.is_empty(), "the API's answers differ:\n{}", different.join("\n"));
+    Ok(())
 }
 
 /// The job reports at its old address, and old tokens follow the person behind them.

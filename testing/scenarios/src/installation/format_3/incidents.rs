@@ -1,8 +1,8 @@
 //! An open group, an acknowledged incident, and an escalation between its two steps.
 
-use super::{WITHIN, items};
-use crate::Bed;
-use crate::installation::REGIONS;
+use crate::installation::api::{WITHIN, incident_of, items, pause, until_outcome, until_sent};
+use crate::installation::{NEW_TARGETS, REGIONS};
+use crate::{Bed, clock, targets};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::wait::{Seen, until};
@@ -45,11 +45,27 @@ pub(super) async fn make(bed: &Bed) -> Result<()> {
 }
 
 pub(super) async fn check(bed: &Bed) -> Result<()> {
+    fail_again(bed, ACKNOWLEDGED.0).await?;
+    fail_again(bed, ESCALATING.0).await?;
     tokio::try_join!(end_group(bed), end_escalation(bed))?;
     // Without the acknowledgement, its last step would have come before that of the escalation.
     let incident = incident_of(bed, ACKNOWLEDGED.0).await?;
     ensure!(incident.state == "acknowledged", "the acknowledgement is lost: {incident:?}");
     until_sent(bed, &incident.id.to_string(), LAST_STEP, &[]).await
+}
+
+/// Points a monitor at a failing target that the upgraded agents are allowed to reach.
+///
+/// After a control plane restart, an escalation waits up to a minute for a new failed check.
+async fn fail_again(bed: &Bed, name: &str) -> Result<()> {
+    let monitor_id = bed.id_of("monitors", name).await?;
+    let since = clock::timestamp();
+    let change = json!({
+        "target": targets::greeting(NEW_TARGETS)?.to_string(),
+        "tcp": { "steps": [{ "expect": "a greeting that is never sent" }] },
+    });
+    bed.client.patch::<Value>(&format!("monitors/{monitor_id}"), &change).await?;
+    until_outcome(bed, &monitor_id, REGIONS[0], &since, "fail").await
 }
 
 /// The group is still open, and has one notification of its end when its members end.
@@ -87,20 +103,6 @@ async fn fail(bed: &Bed, (name, target): (&str, &str), team: &str) -> Result<Str
     Ok(bed.until_incident(&monitor, "it is down", WITHIN, down).await?.id.to_string())
 }
 
-/// Ends the monitor's incident at once. After a new target, the all-clear would wait for the history.
-async fn pause(bed: &Bed, name: &str) -> Result<()> {
-    let path = format!("monitors/{}", bed.id_of("monitors", name).await?);
-    bed.client.patch::<Value>(&path, &json!({ "enabled": false })).await?;
-    Ok(())
-}
-
-/// The monitor's only incident.
-async fn incident_of(bed: &Bed, name: &str) -> Result<Incident> {
-    let mut incidents = bed.incidents_of(&bed.id_of("monitors", name).await?).await?;
-    ensure!(incidents.len() == 1, "{name} must have one incident: {incidents:?}");
-    Ok(incidents.remove(0))
-}
-
 /// Waits until [`GROUP`] is a group in `state`. Returns the incident that its notifications name.
 async fn group_lead(bed: &Bed, state: &str) -> Result<String> {
     until(&format!("the group is {state}"), WITHIN, async || {
@@ -112,21 +114,6 @@ async fn group_lead(bed: &Bed, state: &str) -> Result<String> {
             return Ok(Seen::NotYet(json!(groups).to_string()));
         };
         Ok(Seen::Yes(group["lead"].as_str().context("no lead")?.to_owned()))
-    })
-    .await
-}
-
-/// Waits until the channel has accepted exactly `kinds` about `incident`, before and after the upgrade
-/// together. Any other notification is an error at once.
-async fn until_sent(bed: &Bed, incident: &str, channel: &str, kinds: &[&str]) -> Result<()> {
-    let path = format!("deliveries?channel={}", bed.id_of("channels", channel).await?);
-    until(&format!("{channel} has got {kinds:?}"), WITHIN, async || {
-        let mut deliveries = items(bed, &path).await?;
-        deliveries.retain(|one| one["incident_id"] == incident);
-        let sent: Vec<_> = deliveries.iter().rev().filter_map(|one| one["kind"].as_str()).collect();
-        ensure!(kinds.starts_with(&sent), "{channel} must get {kinds:?}, but got {sent:?}");
-        let is_done = sent == kinds && deliveries.iter().all(|one| one["state"] == "delivered");
-        Ok(if is_done { Seen::Yes(()) } else { Seen::NotYet(json!(deliveries).to_string()) })
     })
     .await
 }

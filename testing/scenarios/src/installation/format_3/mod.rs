@@ -7,10 +7,6 @@ mod secrets;
 use crate::Bed;
 use anyhow::Result;
 use jiff::Timestamp;
-use serde_json::Value;
-use std::time::Duration;
-
-const WITHIN: Duration = Duration::from_secs(90);
 
 /// Adds to what [`super::furnish()`] made. Stop the control plane at once afterwards, because the
 /// last step of an escalation is due within a minute.
@@ -26,10 +22,4 @@ pub async fn check_format_3(bed: &Bed, upgraded_at: Timestamp) -> Result<()> {
     incidents::check(bed).await?;
     secrets::check(bed).await?;
     reports::check(bed, upgraded_at).await
-}
-
-/// The items of a list of the API.
-async fn items(bed: &Bed, path: &str) -> Result<Vec<Value>> {
-    let mut page: Value = bed.client.get(path).await?;
-    Ok(serde_json::from_value(page["items"].take())?)
 }

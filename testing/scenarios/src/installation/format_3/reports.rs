@@ -1,7 +1,7 @@
 //! Two objectives, a correction of each kind, and a report schedule.
 
-use super::{WITHIN, items};
 use crate::installation::OUTAGE;
+use crate::installation::api::{WITHIN, items};
 use crate::{Bed, clock};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{Seen, until};

@@ -1,15 +1,12 @@
 //! Two named secrets: a monitor sends one, and a channel sends the other.
 
-use super::{WITHIN, items};
-use crate::installation::{REGIONS, TARGETS};
+use crate::installation::api::{WITHIN, until_outcome};
+use crate::installation::{NEW_TARGETS, REGIONS, TARGETS};
 use crate::{Bed, clock, targets};
 use anyhow::{Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
 use serde_json::{Value, json};
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 
-/// Where the target listens after the upgrade.
-const NEW_TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const MONITOR: &str = "orders";
 const CHANNEL: &str = "tickets";
 /// Both values contain the token that the test searches for in the control plane's files.
@@ -51,13 +48,7 @@ pub(super) async fn check(bed: &Bed) -> Result<()> {
     bed.client.patch::<Value>(&format!("monitors/{monitor}"), &change).await?;
     let since = clock::timestamp();
     for region in REGIONS {
-        let path = format!("monitors/{monitor}/results?region={region}&from={since}");
-        until(&format!("{region} sends the monitor's secret"), WITHIN, async || {
-            let results = items(bed, &path).await?;
-            let is_ok = results.iter().any(|result| result["outcome"] == "ok");
-            Ok(if is_ok { Seen::Yes(()) } else { Seen::NotYet(json!(results).to_string()) })
-        })
-        .await?;
+        until_outcome(bed, &monitor, region, &since, "ok").await?;
     }
     Ok(())
 }

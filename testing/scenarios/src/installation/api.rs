@@ -1,0 +1,67 @@
+//! API requests and waits that are shared by several formats.
+
+use crate::Bed;
+use anyhow::{Result, ensure};
+use hyperverge_cli::client::Incident;
+use hyperverge_cli::wait::{Seen, until};
+use serde_json::{Value, json};
+use std::time::Duration;
+
+pub(super) const WITHIN: Duration = Duration::from_secs(90);
+
+/// The items of a list of the API.
+pub(super) async fn items(bed: &Bed, path: &str) -> Result<Vec<Value>> {
+    let mut page: Value = bed.client.get(path).await?;
+    Ok(serde_json::from_value(page["items"].take())?)
+}
+
+/// Ends the monitor's incident at once. After a new target, the all-clear would wait for the history.
+pub(super) async fn pause(bed: &Bed, name: &str) -> Result<()> {
+    let path = format!("monitors/{}", bed.id_of("monitors", name).await?);
+    bed.client.patch::<Value>(&path, &json!({ "enabled": false })).await?;
+    Ok(())
+}
+
+/// Waits until a region reports a check with `outcome`, at or after the RFC 3339 time `since`.
+pub(super) async fn until_outcome(
+    bed: &Bed,
+    monitor_id: &str,
+    region: &str,
+    since: &str,
+    outcome: &str,
+) -> Result<()> {
+    let path = format!("monitors/{monitor_id}/results?region={region}&from={since}");
+    until(&format!("{path} lists the outcome {outcome}"), WITHIN, async || {
+        let results = items(bed, &path).await?;
+        let is_listed = results.iter().any(|result| result["outcome"] == outcome);
+        Ok(if is_listed { Seen::Yes(()) } else { Seen::NotYet(json!(results).to_string()) })
+    })
+    .await
+}
+
+/// The monitor's only incident.
+pub(super) async fn incident_of(bed: &Bed, name: &str) -> Result<Incident> {
+    let mut incidents = bed.incidents_of(&bed.id_of("monitors", name).await?).await?;
+    ensure!(incidents.len() == 1, "{name} must have one incident: {incidents:?}");
+    Ok(incidents.remove(0))
+}
+
+/// Waits until the channel has accepted exactly `kinds` about `incident`, before and after the upgrade
+/// together. Any other notification is an error at once.
+pub(super) async fn until_sent(
+    bed: &Bed,
+    incident: &str,
+    channel: &str,
+    kinds: &[&str],
+) -> Result<()> {
+    let path = format!("deliveries?channel={}", bed.id_of("channels", channel).await?);
+    until(&format!("{channel} has got {kinds:?}"), WITHIN, async || {
+        let mut deliveries = items(bed, &path).await?;
+        deliveries.retain(|one| one["incident_id"] == incident);
+        let sent: Vec<_> = deliveries.iter().rev().filter_map(|one| one["kind"].as_str()).collect();
+        ensure!(kinds.starts_with(&sent), "{channel} must get {kinds:?}, but got {sent:?}");
+        let is_done = sent == kinds && deliveries.iter().all(|one| one["state"] == "delivered");
+        Ok(if is_done { Seen::Yes(()) } else { Seen::NotYet(json!(deliveries).to_string()) })
+    })
+    .await
+}

@@ -1,0 +1,118 @@
+//! A long-lived enrolment token that was created with an install command.
+//!
+//! Version 0.4.0 wrote the whole command, including the token, to the audit log. An upgrade must
+//! remove the token from the database without revoking it.
+
+use crate::bed::{self, Setup};
+use crate::installation::REGIONS;
+use crate::installation::api::{WITHIN, items};
+use crate::installation::format_2::text;
+use crate::{Bed, database, search};
+use anyhow::{Context, Result, ensure};
+use hyperverge_cli::fleet::Agent;
+use hyperverge_cli::wait::{Seen, until};
+use hyperverge_protocol::token::EnrollmentToken;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+const REGION: &str = REGIONS[0];
+/// A token ends with its secret. Searching for only this many characters also finds partial copies.
+const SECRET_SUFFIX_LEN: usize = 40;
+
+/// An enrolment token of a recorded installation.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct RecordedToken {
+    id: String,
+    token: String,
+}
+
+impl RecordedToken {
+    /// Restarts the control plane with an agent package, which install commands require, and
+    /// creates the token.
+    pub(super) async fn create(bed: &mut Bed) -> Result<Self> {
+        let packages = tempfile::tempdir()?;
+        std::fs::write(packages.path().join("hyperverge-agent_0.4.0-1_amd64.deb"), "placeholder")?;
+        let directory = packages.path().display().to_string();
+        bed.control_plane.terminate().await?;
+        bed.control_plane.set_variable("HYPERVERGE_SERVER__AGENT_PACKAGES", &directory);
+        bed.control_plane.start().await?;
+
+        let request =
+            json!({ "region": REGION, "uses": 100, "ephemeral": true, "expires_in": "365d" });
+        let created: Value = bed.client.post("enrollment-tokens", &request).await?;
+        let token = text(&created, "token")?;
+        let command = text(&created, "install_line")?;
+        ensure!(command.contains(&token), "the install command has no token: {command}");
+        Ok(Self { id: text(&created, "id")?, token })
+    }
+
+    /// Returns the SQLite files or PostgreSQL tables that contain the token in plain text.
+    pub async fn find_in_database(&self, bed: &Bed) -> Result<Vec<String>> {
+        if let Some(postgres) = &bed.postgres {
+            return postgres.tables_containing(self.secret_suffix()).await;
+        }
+        let database = bed.control_plane.database();
+        let directory = database.parent().context("the database has no parent directory")?;
+        let (_, files) = search::files_with(directory, self.secret_suffix())?;
+        Ok(files.iter().map(|file| file.display().to_string()).collect())
+    }
+
+    /// Moves the token's expiry to the year 2100.
+    ///
+    /// The API limits a token's lifetime to 366 days, but the recording is used for longer. Call
+    /// this before the scheduler starts, because it deletes expired tokens.
+    pub async fn extend_expiry(&self, bed: &Bed) -> Result<()> {
+        // All other recorded tokens are single-use.
+        const SQL: &str = "UPDATE enrollment_tokens SET expires_at = 4102444800000 WHERE uses > 1";
+        match &bed.postgres {
+            Some(postgres) => postgres.run_script(SQL).await,
+            None => database::execute(&bed.control_plane.database(), SQL).await,
+        }
+    }
+
+    /// Checks that the token is gone from the database and the audit log, but its entry is not.
+    pub(super) async fn check_scrubbed(&self, bed: &Bed) -> Result<()> {
+        until("the enrolment token is removed from the database", WITHIN, async || {
+            let locations = self.find_in_database(bed).await?;
+            Ok(if locations.is_empty() {
+                Seen::Yes(())
+            } else {
+                Seen::NotYet(format!("found in {locations:?}"))
+            })
+        })
+        .await?;
+
+        let entry_path = format!("audit-log?subject={}", self.id);
+        for path in [entry_path.as_str(), "audit-log/export", "audit-log/export?format=csv"] {
+            let response = bed.client.get_text(path).await?;
+            ensure!(response.contains(&self.id), "{path} has lost the token's entry");
+            ensure!(!response.contains(self.secret_suffix()), "{path} still contains the token");
+        }
+
+        // The comparison with the recorded API responses covers the entry's other fields.
+        let entries = items(bed, &entry_path).await?;
+        let changes = &entries.first().context("the token has no audit entry")?["changes"];
+        ensure!(
+            changes["region"] == json!([null, REGION]),
+            "the audit entry is damaged: {changes}"
+        );
+        Ok(())
+    }
+
+    /// Checks that a new agent can still enrol with the token.
+    pub(super) async fn check_enrols_agent(&self, bed: &Bed) -> Result<()> {
+        // The token contains the addresses that the control plane had during the recording.
+        let mut token = EnrollmentToken::parse(&self.token)?;
+        token.addresses = vec![bed.control_plane.link()];
+        token.url = None;
+
+        let directory = tempfile::tempdir()?;
+        let place = bed::place(&Setup::default(), directory.path())?;
+        Agent::enrol(&place, REGION, &token.to_text()).await?;
+        Ok(())
+    }
+
+    fn secret_suffix(&self) -> &str {
+        &self.token[self.token.len().saturating_sub(SECRET_SUFFIX_LEN)..]
+    }
+}
