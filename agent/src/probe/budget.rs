@@ -36,7 +36,7 @@ impl BodyBudget {
     fn take(&self, more: usize) -> bool {
         let grown = |taken: usize| taken.checked_add(more).filter(|sum| *sum <= self.bytes);
         // Relaxed is enough for a counter that guards no other memory.
-        self.taken.fetch_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_ok()
+        self.taken.try_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_ok()
     }
 }
 

@@ -141,9 +141,9 @@ impl Summary {
             quarter.half_hours = std::array::from_fn(|_| next());
             let mut at = 0u32;
             quarter.totals.0.reserve(packed.totals.len() / 2);
-            for pair in packed.totals.chunks_exact(2) {
-                at = at.wrapping_add(pair[0]);
-                quarter.totals.add(Step(u16::try_from(at).unwrap_or(0)), pair[1]);
+            for &[delta, count] in packed.totals.as_chunks().0 {
+                at = at.wrapping_add(delta);
+                quarter.totals.add(Step(u16::try_from(at).unwrap_or(0)), count);
             }
         }
         Ok(summary)

@@ -54,10 +54,10 @@ fn listed(text: &str) -> Defaults<'_> {
     for subject in subjects(text) {
         let parts: Vec<&str> = subject.split('`').collect();
         let mut key = "";
-        for pair in parts.chunks_exact(2) {
-            let is_default = pair[0].ends_with('(');
-            key = if is_default { key } else { pair[1] };
-            defaults.insert(key.to_owned(), if is_default { pair[1] } else { "" });
+        for &[prose, code] in parts.as_chunks().0 {
+            let is_default = prose.ends_with('(');
+            key = if is_default { key } else { code };
+            defaults.insert(key.to_owned(), if is_default { code } else { "" });
         }
     }
     defaults
