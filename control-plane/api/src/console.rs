@@ -12,9 +12,9 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 
-const ABSENT: &str = "<!doctype html><title>HyperVerge</title><p>This program was built without the console. \
-    The API and the command line work. For the console, install a package, or run <code>scripts/console</code> in a clone of the source \
-    and build there.";
+const ABSENT: &str = "<!doctype html><title>HyperVerge</title><p>This binary was built without the web console. \
+    The API and the CLI still work. To add the console, run <code>make console</code> in a clone of the repository and \
+    rebuild, or install a package.";
 const HTML: &str = "text/html; charset=utf-8";
 
 /// The path and the content of each file of the console. Empty if it was not built.

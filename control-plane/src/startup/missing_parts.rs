@@ -1,19 +1,19 @@
-//! Names what a build lacks. `cargo install --git` builds no console, and does not read `.cargo/config.toml`.
+//! Warns about an incomplete build. Cargo doesn't build the console, and `cargo install --git` also ignores
+//! `.cargo/config.toml`.
 
-const CONSOLE: &str = "the web console";
-const SQLITE_OPTIONS: &str =
-    "the SQLite options that speed up writes and erase old secrets from the database file";
+const NO_CONSOLE: &str = "this build lacks the web console; to add it, run `make console` in a clone of \
+    the repository and rebuild, or install a package";
+const NO_SQLITE_OPTIONS: &str = "this build lacks the SQLite options that speed up writes and erase \
+    old secrets from the database file; build in a clone of the repository, or install a package";
 
-/// One line for the log at start, or `None` for a complete build.
+/// Returns a warning to log at startup, or `None` if the build is complete.
 pub fn advice_on_build(lacks_console: bool, lacks_sqlite_options: bool) -> Option<String> {
-    let parts = [(lacks_console, CONSOLE), (lacks_sqlite_options, SQLITE_OPTIONS)];
-    let missing: Vec<&str> = parts.iter().filter(|part| part.0).map(|part| part.1).collect();
-    (!missing.is_empty()).then(|| {
-        format!(
-            "this build lacks {}; for a complete one, install a package or run `make packages` in a clone of the source",
-            missing.join(" and ")
-        )
-    })
+    let warnings: Vec<&str> =
+        [(lacks_console, NO_CONSOLE), (lacks_sqlite_options, NO_SQLITE_OPTIONS)]
+            .into_iter()
+            .filter_map(|(is_missing, warning)| is_missing.then_some(warning))
+            .collect();
+    (!warnings.is_empty()).then(|| warnings.join(". Also, "))
 }
 
 #[cfg(test)]
@@ -25,8 +25,8 @@ mod tests {
         assert_eq!(advice_on_build(false, false), None);
         for (console, sqlite) in [(true, false), (false, true), (true, true)] {
             let advice = advice_on_build(console, sqlite).unwrap();
-            assert_eq!((advice.contains("console"), advice.contains("SQLite")), (console, sqlite));
-            assert!(advice.contains("make packages"), "{advice}");
+            assert_eq!(advice.contains("`make console`"), console, "{advice}");
+            assert_eq!(advice.contains("SQLite"), sqlite, "{advice}");
         }
     }
 }
