@@ -1,22 +1,16 @@
 //! Backtests: applies another policy to stored results (`hyperverge_control_core::backtest`).
 //!
-//! The caller waits for the answer, so everything that is read has a limit, and only a few
-//! backtests run at once.
+//! The caller waits for the result, so every read is bounded.
 
-use crate::limits::{BACKTEST_INCIDENTS, BACKTEST_MISSED, BACKTEST_RESULTS, BACKTESTS};
+use crate::limits::{BACKTEST_INCIDENTS, BACKTEST_MISSED, BACKTEST_RESULTS};
 use hyperverge_control_core::backtest::{Outage, Question, Report, report};
 use hyperverge_control_store::history::{self, Depth, Span};
 use hyperverge_control_store::{StoreError, Tx};
-use tokio::sync::Semaphore;
 use uuid::Uuid;
-
-static PLACES: Semaphore = Semaphore::const_new(BACKTESTS);
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
 pub enum BacktestError {
-    #[error("too many backtests are under way")]
-    Busy,
     #[error("more than {BACKTEST_RESULTS} results lie in this time")]
     TooMany,
     #[error("the backtest ended before its answer")]
@@ -32,7 +26,6 @@ pub async fn backtest(
     monitor_id: Uuid,
     question: Question,
 ) -> Result<Report, BacktestError> {
-    let _place = PLACES.try_acquire().map_err(|_| BacktestError::Busy)?;
     let from = question.from.saturating_sub(run_up(&question));
     let span = Span { organisation_id, monitor_id, from, until: question.until };
     let most = i64::try_from(BACKTEST_RESULTS).unwrap_or(i64::MAX);

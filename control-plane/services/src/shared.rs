@@ -3,6 +3,7 @@
 //! Only public pages are cached here. Replicas share nothing but the database, so everything else
 //! must be read from the store.
 
+use crate::limits::{BACKTESTS, CHANNEL_TESTS};
 use crate::metrics::Metrics;
 use crate::spans::Exporter;
 use crate::status::PageCache;
@@ -14,7 +15,7 @@ use hyperverge_control_store::status_subscribers::Queue;
 use hyperverge_trust::Roots;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 use uuid::Uuid;
 
 /// The shared services of a process.
@@ -31,6 +32,10 @@ pub struct Shared {
     pub status_pages: PageCache,
     /// Set at the start, if spans are exported.
     pub spans: OnceLock<Exporter>,
+    /// Limits concurrent backtests. Requests beyond the limit are rejected.
+    pub backtest_permits: Semaphore,
+    /// Limits concurrent test notifications in the same way.
+    pub(crate) channel_test_permits: Semaphore,
     settings: watch::Sender<Arc<Settings>>,
     roots: watch::Sender<Arc<Roots>>,
 }
@@ -51,6 +56,8 @@ impl Shared {
             wake,
             status_pages,
             spans: OnceLock::new(),
+            backtest_permits: Semaphore::new(BACKTESTS),
+            channel_test_permits: Semaphore::new(CHANNEL_TESTS),
             settings,
             roots,
         }

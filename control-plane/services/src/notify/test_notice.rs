@@ -3,15 +3,12 @@
 use super::attempt::one_line;
 use super::config::OpenChannel;
 use super::sender::{NotifyError, Progress, Senders};
-use crate::limits::{CHANNEL_TEST, CHANNEL_TESTS, DELIVERY_ERROR_CHARS};
+use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS};
 use crate::shared::Shared;
 use futures_util::future::join_all;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{AttemptResult, Content, Message, Outgoing};
 use hyperverge_control_store::channels::Channel;
-use tokio::sync::Semaphore;
-
-static PLACES: Semaphore = Semaphore::const_new(CHANNEL_TESTS);
 
 /// Why a channel was not tested.
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +31,7 @@ pub struct Tested {
 
 /// Sends a test message to each recipient of `channel` and waits for the answers.
 pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Tested>, TestError> {
-    let _place = PLACES.try_acquire().map_err(|_| TestError::Busy)?;
+    let _permit = shared.channel_test_permits.try_acquire().map_err(|_| TestError::Busy)?;
     let senders = Senders::new(&shared.settings(), shared.roots())?;
     let tests = channel.config.recipients().into_iter().map(|recipient| {
         let senders = &senders;
