@@ -12,20 +12,21 @@ run: ## the product on this machine: control plane, three agents, a target to br
 	@scripts/run $(ARGS)
 
 .PHONY: test
-test: ## everything that must pass before a change lands; does its own set-up, says what it runs
-	scripts/test
+test: ## unit and integration tests, and an end-to-end outage; needs neither root nor servers
+	@scripts/test
 
-.PHONY: check
-check: ## after an edit: the lints, and the quick tests that need neither root nor installed servers
-	scripts/test --quick
+.PHONY: test-system
+test-system: ## tests with PostgreSQL, browsers and real servers, and the slow scenarios; needs root
+	@scripts/test-system
 
 .PHONY: lint
-lint: ## lints of scripts, format, clippy and documentation, warnings are errors
-	scripts/set-up rust
-	scripts/lint-scripts
-	cargo fmt --all --check
-	cargo clippy --locked --workspace --all-targets -- --deny warnings
-	scripts/code-docs
+lint: ## formatting, clippy, rustdoc, script lints and dependency rules
+	@scripts/lint
+
+.PHONY: check
+check: ## after an edit: the quick lints and `make test`, with incremental builds
+	@CARGO_INCREMENTAL=1 scripts/lint --quick
+	@CARGO_INCREMENTAL=1 scripts/test
 
 .PHONY: packages
 packages: ## deb and rpm of agent, control plane, command line and one host, into target/packages (ARCH="amd64 arm64" for both)
@@ -73,7 +74,7 @@ screenshots: ## the pictures of the README and the docs, from a running demo
 
 .PHONY: notifications
 notifications: ## typical notifications, as the simulator's test data and the manual's examples
-	cargo run --locked --quiet --bin hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into testing/simulator/tests/notifications
+	cargo run --locked --quiet --package hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into testing/simulator/tests/notifications
 	for page in docs/reference/notifications/*.md; do mv "testing/simulator/tests/notifications/$${page##*/}" "$$page" || exit; done
 
 .PHONY: commands
@@ -92,4 +93,4 @@ campaign: ## long work by NAME=…, not part of `make test`; without a name, the
 .PHONY: bench
 bench: ## the benchmarks; docs/benchmarks.md says how the committed figures were taken
 	scripts/set-up rust
-	cargo bench --locked --workspace --benches
+	cargo bench --locked --package hyperverge-benchmarks

@@ -19,7 +19,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [--lints, --part 1/3, --part 2/3, --part 3/3]
+        command:
+          - make lint
+          - make test
+          - scripts/test-system --part 1/3
+          - scripts/test-system --part 2/3
+          - scripts/test-system --part 3/3
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # Root on Debian 12, so that the set-up installs the servers and no test is left out.
@@ -35,7 +40,7 @@ jobs:
       # Only the dependencies are reused, because a checkout gives our own files a new time.
       - uses: actions/cache@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         with:
-          key: ${{ matrix.job == '--lints' && 'lints' || 'tests' }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'scripts/set-up') }}
+          key: ${{ matrix.command == 'make lint' && 'lints' || 'tests' }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'scripts/set-up') }}
           path: |
             /usr/local/cargo/registry
             .test/tools
@@ -43,4 +48,4 @@ jobs:
             target/debug/build
             target/debug/deps/lib*
             target/debug/deps/*.d
-      - run: scripts/test ${{ matrix.job }}
+      - run: ${{ matrix.command }}

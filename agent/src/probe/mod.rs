@@ -7,7 +7,7 @@
 //!
 //! To add a kind, write a type that implements [`Probe`] in a file or folder of the kind's name,
 //! and add it to [`entry`]. Test it against a server that misbehaves (`tests/all/probe/`) and against a
-//! common one (`tests/all/conformance/`). `hyperverge_protocol::probes` lists the other steps. An error
+//! common one (`tests/system/conformance/`). `hyperverge_protocol::probes` lists the other steps. An error
 //! that this host may have caused is never `fail`; see [`failure::Failure`].
 
 pub mod arrival;

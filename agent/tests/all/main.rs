@@ -2,8 +2,8 @@
 //!
 //! They are one program, because each further program is linked again after every change.
 
-mod conformance;
 mod link;
-mod overload;
 mod probe;
 mod shipped_configuration;
+#[path = "../support/mod.rs"]
+mod support;

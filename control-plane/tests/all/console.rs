@@ -17,7 +17,7 @@ async fn the_console_and_all_it_names_are_served() {
         }
         let files: Vec<&str> =
             page.text.split('"').filter(|part| part.starts_with("/assets/")).collect();
-        assert!(!files.is_empty() || page.text.contains("scripts/console"), "{}", page.text);
+        assert!(!files.is_empty() || page.text.contains("make console"), "{}", page.text);
         for file in files {
             let answer = app.get(file, "").await.expect(200);
             assert!(answer.headers["cache-control"].to_str().unwrap().contains("immutable"));

@@ -6,7 +6,11 @@
 
 mod console;
 mod database_recovery;
+mod imports;
 mod known_keys;
 mod process;
 mod restored;
 mod shipped_configuration;
+#[path = "../support/mod.rs"]
+mod support;
+mod tenancy;

@@ -2,5 +2,5 @@
 
     python3 -m harness.fleet networks    # in testing/, inside scripts/test-environment
 
-`make test` runs the short cases. `make campaign NAME=fleet` runs all, and prints their times.
+`make test-system` runs the short cases. `make campaign NAME=fleet` runs all, and prints their times.
 """

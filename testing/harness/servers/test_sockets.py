@@ -17,7 +17,7 @@ TOKEN = {"authorization": "Bearer s3cret-token"}
 class Sockets(ServerCase):
     def peers(self):
         ports = [free_port() for _ in range(6)]
-        script = ROOT / "agent/tests/all/conformance/servers/peers.py"
+        script = ROOT / "agent/tests/system/conformance/servers/peers.py"
         self.start(sys.executable, script, HOST, *ports, cwd=self.folder, ready=lambda: all(map(listens, ports)))
         return ports
 

@@ -1,6 +1,6 @@
 //! What an answer must be.
 
-use crate::probe::serving::{Server, answer, check, ended, failed, ok};
+use crate::support::serving::{Server, answer, check, ended, failed, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
 
@@ -57,7 +57,7 @@ async fn a_missing_text_fails() {
 #[tokio::test]
 async fn a_slow_answer_fails_or_degrades() {
     let slow = Server::raw(|mut stream| async move {
-        crate::probe::serving::read_request(&mut stream).await;
+        crate::support::serving::read_request(&mut stream).await;
         tokio::time::sleep(std::time::Duration::from_millis(120)).await;
         drop(tokio::io::AsyncWriteExt::write_all(&mut stream, &ok("late")).await);
     })

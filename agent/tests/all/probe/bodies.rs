@@ -1,7 +1,7 @@
 //! What the bodies of all checks together may take.
 
 use crate::probe::codings::{BROTLI_BOMB, brotli, coded};
-use crate::probe::serving::{
+use crate::support::serving::{
     Server, check_id, context_with, ended, loopback, monitor, read_request,
 };
 use futures_util::StreamExt;

@@ -1,6 +1,6 @@
 //! Bodies that come compressed, and those that only say so.
 
-use crate::probe::serving::{Server, check, ended, failed, header, ok};
+use crate::support::serving::{Server, check, ended, failed, header, ok};
 use flate2::Compression;
 use flate2::write::{DeflateEncoder, GzEncoder, ZlibEncoder};
 use hyperverge_protocol::outcome::{Outcome, Reason};
@@ -187,7 +187,7 @@ async fn a_window_is_bounded() {
 #[tokio::test]
 async fn a_stream_that_stands_for_nothing_ends() {
     let server = Server::raw(|mut stream| async move {
-        crate::probe::serving::read_request(&mut stream).await;
+        crate::support::serving::read_request(&mut stream).await;
         let head = b"HTTP/1.1 200 OK\r\nContent-Encoding: deflate\r\n\r\n\x78\x01";
         // Stored blocks of no bytes (RFC 1951, section 3.2.4).
         let nothing = [0, 0, 0, 0xff, 0xff].repeat(4_096);

@@ -1,6 +1,6 @@
 //! GraphQL, streams, large bodies, formats and content types.
 
-use crate::probe::serving::{Server, answer, check, ended, failed, header, ok, read_request};
+use crate::support::serving::{Server, answer, check, ended, failed, header, ok, read_request};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 use std::future::pending;

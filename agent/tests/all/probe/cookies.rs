@@ -1,6 +1,6 @@
 //! Cookies and credentials along a chain of redirects.
 
-use crate::probe::serving::{
+use crate::support::serving::{
     Names, Server, answer, check_id, context_with, ended, header, loopback, monitor, ok,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};

@@ -1,9 +1,9 @@
 //! HTTP/3 servers that hang, reset, flood and babble.
 
-use crate::probe::serving::{
+use crate::support::certificates::{Authority, params, quic_config, self_signed_der};
+use crate::support::serving::{
     Names, check_id, context_with, ended, failed, loopback, monitor, trusted,
 };
-use crate::probe::tls::{Authority, params, quic_config, self_signed_der};
 use futures_util::future::BoxFuture;
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};

@@ -1,6 +1,6 @@
 //! The digest login (RFC 7616), against a server that works the answer out itself.
 
-use crate::probe::serving::{Server, check, ended, failed, header, ok, redirect};
+use crate::support::serving::{Server, check, ended, failed, header, ok, redirect};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};

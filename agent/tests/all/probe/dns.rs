@@ -1,7 +1,7 @@
 //! `kind: dns` against name servers that misbehave, over UDP and TCP.
 
 use crate::probe::name_server::{NameServer, answer, framed};
-use crate::probe::serving::{Names, check_id, context_with, ended, failed, loopback};
+use crate::support::serving::{Names, check_id, context_with, ended, failed, loopback};
 use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{CNAME, TXT};
 use hickory_resolver::proto::rr::{Name, RData, Record};
@@ -184,7 +184,7 @@ async fn a_stream_that_breaks_says_where() {
 
 #[tokio::test]
 async fn a_stream_that_hangs_in_its_answer_runs_out_of_time_there() {
-    let server = crate::probe::serving::Server::raw(|mut stream| async move {
+    let server = crate::support::serving::Server::raw(|mut stream| async move {
         let mut question = [0; 512];
         drop(tokio::io::AsyncReadExt::read(&mut stream, &mut question).await);
         drop(tokio::io::AsyncWriteExt::write_all(&mut stream, &[0, 100, 1]).await);

@@ -2,7 +2,7 @@
 
 use crate::probe::dns::{asking, check_with, deaf, facts, good, good_framed, monitor};
 use crate::probe::name_server::{NameServer, answer, framed};
-use crate::probe::serving::{check_id, context_with, egress, ended, failed};
+use crate::support::serving::{check_id, context_with, egress, ended, failed};
 use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{A, AAAA, CNAME, PTR};
 use hickory_resolver::proto::rr::{Name, RData, Record};
@@ -170,7 +170,7 @@ async fn an_address_that_may_not_be_checked_is_not_told() {
         // Whoever asks a server that the policy allows gets what it tells everybody.
         let mut named = asking(server.address, "udp");
         named["dns"]["record"] = json!(record);
-        let seen = check_with(crate::probe::serving::loopback(), named).await;
+        let seen = check_with(crate::support::serving::loopback(), named).await;
         ended(&seen, Outcome::Ok, None);
         assert!(!facts(&seen).answers.is_empty(), "{seen:?}");
     }

@@ -1,8 +1,11 @@
 //! `kind: dns` over TLS, HTTPS and QUIC against servers that misbehave.
 
 use crate::probe::name_server::{answer, framed};
-use crate::probe::serving::{Server, check_id, context_with, ended, failed, loopback, ok, trusted};
-use crate::probe::tls::{Authority, https, params};
+use crate::probe::tls::https;
+use crate::support::certificates::{Authority, params};
+use crate::support::serving::{
+    Server, check_id, context_with, ended, failed, loopback, ok, trusted,
+};
 use bytes::Bytes;
 use hickory_resolver::proto::rr::rdata::TXT;
 use hickory_resolver::proto::rr::{RData, Record};

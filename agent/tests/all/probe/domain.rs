@@ -1,6 +1,6 @@
 //! `kind: domain` against a registry with recorded answers.
 
-use crate::probe::serving::{Server, answer, check, check_id, ended, failed, loopback};
+use crate::support::serving::{Server, answer, check, check_id, ended, failed, loopback};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};

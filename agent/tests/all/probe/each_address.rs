@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::probe::serving::{
+use crate::support::serving::{
     Names, Server, answer, check, check_id, context_with, ended, failed, loopback, monitor, ok,
     read_request,
 };

@@ -1,6 +1,6 @@
 //! `kind: flow` against a small shop.
 
-use crate::probe::serving::{Server, answer, check, ended, failed, header};
+use crate::support::serving::{Server, answer, check, ended, failed, header};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Steps that follow a link, that have a schema, and whose answer is evidence.
 
-use crate::probe::serving::{Server, answer, check, ended, failed, header, ok};
+use crate::support::serving::{Server, answer, check, ended, failed, header, ok};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 

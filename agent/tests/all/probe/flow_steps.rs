@@ -1,6 +1,6 @@
 //! Steps on other hosts, repeated steps, clean-up, placeholders, schemas and measurements.
 
-use crate::probe::serving::{Server, answer, check, ended, failed, header, ok};
+use crate::support::serving::{Server, answer, check, ended, failed, header, ok};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};

@@ -1,6 +1,6 @@
 //! HTTP/2 servers that hang, reset, flood and babble, frame by frame.
 
-use crate::probe::serving::{Server, check, ended, failed};
+use crate::support::serving::{Server, check, ended, failed};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::Arc;

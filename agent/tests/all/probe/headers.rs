@@ -1,6 +1,6 @@
 //! A failed answer keeps its headers, without cookies and secrets.
 
-use crate::probe::serving::{Server, answer, check, header};
+use crate::support::serving::{Server, answer, check, header};
 use hyperverge_protocol::outcome::{Details, Observation};
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! Servers that refuse, reset, hang, flood and babble.
 
-use crate::probe::serving::{
+use crate::support::serving::{
     Server, answer, check, check_id, context, context_with, ended, failed, loopback, monitor, ok,
     read_request,
 };

@@ -1,6 +1,6 @@
 //! What a monitor expects of an answer, rule by rule and in their order.
 
-use crate::probe::serving::{Server, answer, check, ended, failed, ok};
+use crate::support::serving::{Server, answer, check, ended, failed, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! A connection to MySQL ends with a login, since the server blocks who hangs up before it.
 
-use crate::probe::serving::{check_id, context_with, ended, loopback};
+use crate::support::serving::{check_id, context_with, ended, loopback};
 use hyperverge_agent::probe;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;

@@ -1,6 +1,8 @@
 //! The system resolver against a real name server on loopback.
 
-use crate::probe::serving::{Server, check_id, context_with, ended, failed, loopback, monitor, ok};
+use crate::support::serving::{
+    Server, check_id, context_with, ended, failed, loopback, monitor, ok,
+};
 use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig, ResolverOpts};
 use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{A, AAAA, CNAME, NS};

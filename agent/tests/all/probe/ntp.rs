@@ -1,7 +1,7 @@
 //! `kind: ntp` against time servers that answer as a test says.
 
 use crate::probe::name_server::NameServer as Datagrams;
-use crate::probe::serving::{check, check_id, context_with, ended, failed, loopback, monitor};
+use crate::support::serving::{check, check_id, context_with, ended, failed, loopback, monitor};
 use hyperverge_agent::clock;
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_ports::ReservedPort;

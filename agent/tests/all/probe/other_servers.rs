@@ -1,6 +1,6 @@
 //! Servers that are not of the monitor's kind, or send more than a check reads.
 
-use crate::probe::serving::{Server, answer, check, ended, failed, header, ok};
+use crate::support::serving::{Server, answer, check, ended, failed, header, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
 use tokio::io::AsyncWriteExt;

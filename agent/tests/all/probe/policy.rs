@@ -1,6 +1,6 @@
 //! Where a probe may not go, however it is asked to.
 
-use crate::probe::serving::{
+use crate::support::serving::{
     Names, Server, check, check_id, context_with, egress, ended, failed, loopback, monitor, ok,
 };
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};

@@ -1,10 +1,11 @@
 //! Through proxies, most of which misbehave.
 
-use crate::probe::serving::{
+use crate::probe::tls::serve_tls;
+use crate::support::certificates::Authority;
+use crate::support::serving::{
     Names, Server, answer, check, check_id, context_with, egress, ended, failed, header, loopback,
     monitor, ok, read_request, redirect, trusted,
 };
-use crate::probe::tls::{Authority, serve_tls};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! Redirects: followed by rule, or not at all.
 
-use crate::probe::serving::{Server, check, ended, failed, header, ok, redirect};
+use crate::support::serving::{Server, check, ended, failed, header, ok, redirect};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};

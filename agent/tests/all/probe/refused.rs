@@ -1,7 +1,7 @@
 //! Hosts that no probe reaches, however they are written and wherever they come
 //! from: as a target, as where a redirect leads, as an address to use, as a proxy.
 
-use crate::probe::serving::{
+use crate::support::serving::{
     Names, Server, check, check_id, context, context_with, ended, loopback, monitor, redirect,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};

@@ -1,6 +1,6 @@
 //! What a check sends.
 
-use crate::probe::serving::{Server, check, ended, header, ok};
+use crate::support::serving::{Server, check, ended, header, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};

@@ -1,6 +1,6 @@
 //! By which addresses a target is reached.
 
-use crate::probe::serving::{
+use crate::support::serving::{
     Names, Server, check, check_id, context_with, ended, failed, loopback, monitor, ok, redirect,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};

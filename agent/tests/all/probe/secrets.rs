@@ -1,6 +1,6 @@
 //! Servers that say everything back: no secret of a monitor may be in a result.
 
-use crate::probe::serving::{Server, answer, check, failed};
+use crate::support::serving::{Server, answer, check, failed};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -79,7 +79,7 @@ async fn what_a_server_says_back_is_blotted_out() {
 #[tokio::test]
 async fn what_an_assertion_shows_is_blotted_out_even_where_it_is_cut() {
     let server = Server::answering(|request| {
-        let key = crate::probe::serving::header(request, "x-key").unwrap_or_default();
+        let key = crate::support::serving::header(request, "x-key").unwrap_or_default();
         let padded = format!("{}{key}", ".".repeat(50));
         answer(
             "200 OK",

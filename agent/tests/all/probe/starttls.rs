@@ -1,8 +1,9 @@
 //! The dialogues before TLS, each with a server that plays its part, and `kind: tls`.
 
-use crate::probe::serving::{Server, ended, failed};
 use crate::probe::tcp::check;
-use crate::probe::tls::{Authority, serve_tls, trusting};
+use crate::probe::tls::{serve_tls, trusting};
+use crate::support::certificates::Authority;
+use crate::support::serving::{Server, ended, failed};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
 //! `kind: tcp` against servers that do exactly what a test says.
 
-use crate::probe::serving::{Server, check_id, context, ended, failed, monitor};
-use crate::probe::tls::{Authority, serve_tls, trusting};
+use crate::probe::tls::{serve_tls, trusting};
+use crate::support::certificates::Authority;
+use crate::support::serving::{Server, check_id, context, ended, failed, monitor};
 use futures_util::future::join_all;
 use hyperverge_agent::probe::{self, ProbeContext};
 use hyperverge_ports::ReservedPort;

@@ -1,9 +1,10 @@
 //! Phases take at least as long as the server made them take.
 
-use crate::probe::serving::{
+use crate::probe::tls::serve_tls;
+use crate::support::certificates::Authority;
+use crate::support::serving::{
     Names, Server, check_id, context_with, ended, loopback, monitor, ok, read_request, trusted,
 };
-use crate::probe::tls::{Authority, serve_tls};
 use futures_util::future::BoxFuture;
 use hyperverge_agent::clock::monotonic;
 use hyperverge_agent::probe::failure::Failure;
@@ -100,7 +101,7 @@ async fn an_interim_answer_ends_no_phase() {
         stream.write_all(&ok("")).await.expect("a client");
     })
     .await;
-    let seen = crate::probe::serving::check(&server.url("/"), json!({})).await;
+    let seen = crate::support::serving::check(&server.url("/"), json!({})).await;
     ended(&seen, Outcome::Ok, None);
     assert!(seen.phases.processing.expect("measured") >= PROCESSING, "{seen:?}");
 }
@@ -111,13 +112,13 @@ async fn the_phases_of_redirects_add_up() {
         let request = read_request(&mut stream).await;
         sleep(PROCESSING).await;
         let answer = match request.split(' ').nth(1) {
-            Some("/") => crate::probe::serving::redirect(302, "/next"),
+            Some("/") => crate::support::serving::redirect(302, "/next"),
             _ => ok(""),
         };
         stream.write_all(&answer).await.expect("a client");
     })
     .await;
-    let seen = crate::probe::serving::check(&server.url("/"), json!({})).await;
+    let seen = crate::support::serving::check(&server.url("/"), json!({})).await;
     ended(&seen, Outcome::Ok, None);
     assert!(seen.phases.processing.expect("measured") >= PROCESSING * 2, "{seen:?}");
 }
@@ -130,7 +131,8 @@ async fn a_timeout_says_how_long_each_phase_had_taken() {
     })
     .await;
     let began = monotonic();
-    let seen = crate::probe::serving::check(&server.url("/"), json!({ "timeout": "200ms" })).await;
+    let seen =
+        crate::support::serving::check(&server.url("/"), json!({ "timeout": "200ms" })).await;
     assert_eq!(seen.reason, Some(Reason::TimeoutProcessing));
     let (processing, whole) = (seen.phases.processing.expect("measured"), began.elapsed());
     assert!(whole >= Duration::from_millis(200) && whole < SLACK, "{whole:?}");

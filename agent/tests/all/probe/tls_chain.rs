@@ -1,7 +1,8 @@
 //! How long the certificates are good for that a server's own depends on.
 
-use crate::probe::serving::{Names, Server, context_with, ended, failed, loopback, ok, trusted};
-use crate::probe::tls::{acceptor, check_named, day, https, offset_us, params};
+use crate::probe::tls::{check_named, day, https, offset_us};
+use crate::support::certificates::{acceptor, params};
+use crate::support::serving::{Names, Server, context_with, ended, failed, loopback, ok, trusted};
 use hyperverge_agent::probe::{ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use rcgen::{

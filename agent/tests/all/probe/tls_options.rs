@@ -1,9 +1,10 @@
 //! Section `tls` on an https check: authorities, pins, names and client certificates.
 
-use crate::probe::serving::{
+use crate::probe::tls::{check_named, https, trusting};
+use crate::support::certificates::{Authority, params, self_signed};
+use crate::support::serving::{
     Names, Server, check_id, context_with, ended, failed, loopback, monitor, ok, redirect,
 };
-use crate::probe::tls::{Authority, check_named, https, params, self_signed, trusting};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use rcgen::{CertificateParams, KeyPair};

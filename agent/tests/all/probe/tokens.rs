@@ -1,16 +1,14 @@
 //! `http.auth.oauth2`, and the other credentials of the kinds that speak HTTP.
 
-use crate::probe::serving::{
+use crate::support::serving::{
     Server, answer, check, check_id, context, ended, failed, header, monitor, ok,
 };
 use futures_util::future::join_all;
 use hyperverge_agent::probe::Prepared;
-use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_protocol::outcome::{Outcome, Reason};
-use hyperverge_protocol::{date, sigv4};
 use serde_json::{Value, json};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
-use std::sync::{Arc, Mutex};
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 /// Gives `s3cret-token-1`, `s3cret-token-2`, … to a request with the `secret`.
@@ -116,66 +114,4 @@ async fn failing_token_server_is_named_and_does_not_fail_the_target() {
         provider.address
     );
     assert_eq!(seen.message, message);
-}
-
-#[tokio::test]
-async fn signature_equals_that_of_curl() {
-    let heard = Arc::new(Mutex::new(Vec::new()));
-    let log = Arc::clone(&heard);
-    let server = Server::answering(move |request| {
-        log.lock().unwrap().push(request.to_owned());
-        ok("")
-    })
-    .await;
-    let keys = json!({ "access_key_id": "AKID", "secret_access_key": "s3/cret", "region": "eu-west-1", "service": "execute-api" });
-    let (url, body) = (server.url("/v1/orders?a=1&b=x%20y"), "{\"a\": 1}");
-    let options = [
-        "--silent",
-        "--noproxy",
-        "*",
-        "--aws-sigv4",
-        "aws:amz:eu-west-1:execute-api",
-        "--user",
-        "AKID:s3/cret",
-    ];
-    let request = ["--header", "Content-Type: application/json", "--data", body, &url];
-    assert!(
-        tokio::process::Command::new("curl")
-            .args(options)
-            .args(request)
-            .status()
-            .await
-            .unwrap()
-            .success()
-    );
-    let http = json!({ "method": "POST", "body": body, "headers": { "Content-Type": "application/json" }, "auth": { "aws_sigv4": keys } });
-    ended(&check(&url, json!({ "http": http })).await, Outcome::Ok, None);
-
-    // The two requests may be of different seconds, so each is compared with a signature of its time.
-    let (keys, url): (AwsSigv4, url::Url) =
-        (serde_json::from_value(keys).unwrap(), url.parse().unwrap());
-    let heard = heard.lock().unwrap();
-    assert_eq!(heard.len(), 2);
-    for request in heard.iter() {
-        let t = header(request, "x-amz-date").unwrap();
-        let at = date::parse_rfc3339(&format!(
-            "{}-{}-{}:{}:{}",
-            &t[..4],
-            &t[4..6],
-            &t[6..11],
-            &t[11..13],
-            &t[13..]
-        ));
-        let headers = vec![("content-type", "application/json")];
-        let signed = sigv4::sign(
-            &keys,
-            &sigv4::Request { method: "POST", url: &url, headers, body: body.as_bytes() },
-            at.unwrap(),
-        );
-        assert_eq!(
-            header(request, "authorization").as_ref(),
-            signed.last().map(|(_, value)| value),
-            "{request}"
-        );
-    }
 }

@@ -1,8 +1,8 @@
 //! A policy tried on what is stored: what may be asked, and what the answer holds.
 
-use crate::incidents::opened;
 use hyperverge_control_store::Store;
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 

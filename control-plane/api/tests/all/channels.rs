@@ -1,78 +1,13 @@
 //! Channels and dead letters.
 
 use http::Method;
-use hyperverge_control_base::clock;
-use hyperverge_control_core::notification::{
-    AfterAttempt, Next, Notice, NoticeKind, NoticeSubject,
-};
-use hyperverge_control_store::deliveries::{self, Claim, NewDelivery};
+use hyperverge_control_store::deliveries::{self};
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::dead_letter;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 pub(crate) fn webhook(name: &str) -> Value {
     json!({ "name": name, "kind": "webhook", "config": { "url": "https://example.com/hook" } })
-}
-
-/// A dead letter of a channel, made as delivery makes one; its id.
-pub(crate) async fn dead_letter(app: &App, organisation_id: Uuid, channel: &str) -> Uuid {
-    let channel_id: Uuid = channel.parse().unwrap();
-    let notice = Notice {
-        kind: NoticeKind::Opened,
-        incident_id: clock::new_id(),
-        event_number: 1,
-        subject: NoticeSubject { kind: "monitor".into(), id: "1".into(), name: "shop".into() },
-        target: None,
-        verdict: "down".into(),
-        scope: "global".into(),
-        severity: "critical".into(),
-        summary: "shop is down everywhere".into(),
-        cause: None,
-        regions: Vec::new(),
-        started_at_ms: 1,
-        opened_at_ms: 2,
-        resolved_at_ms: None,
-        recovered_at_ms: None,
-        end: None,
-        title: None,
-        runbook: None,
-        labels: [].into(),
-        affected: None,
-        collected: None,
-        opening_included: false,
-        group: None,
-        incident_url: String::new(),
-        follow_up: None,
-        is_partial: false,
-        is_raised: false,
-        is_low_priority: false,
-        output: None,
-    };
-    let mut tx = app.shared.store.begin().await.unwrap();
-    let now = tx.now().await.unwrap();
-    let id = clock::new_id();
-    let new = NewDelivery { organisation_id, id, channel_id, recipient: "", notice: &notice, now };
-    deliveries::insert(&mut tx, &new).await.unwrap();
-    let claim = Claim {
-        organisation_id,
-        channel_id,
-        holder: clock::new_id(),
-        now,
-        lease_ms: 60_000,
-        limit: 1,
-        is_read: false,
-    };
-    let claimed = deliveries::claim(&mut tx, &claim).await.unwrap().remove(0);
-    let after = AfterAttempt {
-        next: Next::Dead,
-        outcome_unknown: true,
-        error: Some("answered 500".into()),
-        disable_channel: false,
-        quiet: None,
-    };
-    assert!(deliveries::finish(&mut tx, &claimed, &after, now).await.unwrap());
-    tx.commit().await.unwrap();
-    id
 }
 
 #[tokio::test]

@@ -1,11 +1,12 @@
 //! What the web console reads, and how browsers sign in.
 
-use crate::channels::{dead_letter, webhook};
+use crate::channels::webhook;
 use axum::body::Body;
 use http::Request;
 use http::header::{CONTENT_TYPE, COOKIE, SET_COOKIE};
 use hyperverge_control_core::people::Role;
 use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
+use hyperverge_test_fixtures::seed::dead_letter;
 use serde_json::{Value, json};
 
 /// Asks for the board until it shows something new.

@@ -1,11 +1,11 @@
 //! The filters of results, and the evidence of incidents.
 
-use crate::fleet::enrolled;
-use crate::incidents::opened;
 use hyperverge_control_store::regions;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_protocol::wire;
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::enrolled;
+use hyperverge_test_fixtures::seed::opened;
 use prost::Message;
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -1,8 +1,8 @@
 //! Lists that show a part.
 
-use crate::fleet::enrolled;
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::enrolled;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 

@@ -2,35 +2,11 @@
 
 use axum::body::Body;
 use http::{Method, Request};
-use hyperverge_control_base::clock;
-use hyperverge_control_store::agents::{self, NewAgent};
-use hyperverge_control_store::{params, regions, tokens};
+use hyperverge_control_store::{params, tokens};
 use hyperverge_protocol::token::{EnrollmentToken, secret_hash};
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::{Value, json};
-use uuid::Uuid;
-
-/// Enrols an agent as the gateway does; its id.
-pub(crate) async fn enrolled(app: &App, organisation: Uuid, region: &str) -> String {
-    let mut tx = app.shared.store.begin().await.unwrap();
-    let now = tx.now().await.unwrap();
-    let region = regions::ensure(&mut tx, organisation, clock::new_id(), region, now)
-        .await
-        .unwrap()
-        .unwrap();
-    let id = format!("{:0>64}", clock::new_id().simple());
-    let agent = NewAgent {
-        organisation_id: organisation,
-        id: &id,
-        public_key: &[1; 32],
-        region_id: region.id,
-        host_name: "probe-1",
-        version: "0.1.0",
-    };
-    agents::enroll(&mut tx, &agent, now).await.unwrap();
-    tx.commit().await.unwrap();
-    id
-}
 
 #[tokio::test]
 async fn a_token_carries_what_an_agent_needs_and_is_kept_as_a_hash() {

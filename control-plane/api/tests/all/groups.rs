@@ -1,48 +1,13 @@
 //! Groups as people see them: with their cause, their members, and from each member.
 
-use crate::incidents::opened;
 use http::Method;
-use hyperverge_control_base::clock;
-use hyperverge_control_core::incident::{Announcement, Finding};
-use hyperverge_control_core::paging::{Cause, CauseKind};
-use hyperverge_control_store::groups::{self, StoredGroup};
+use hyperverge_control_store::groups::{self};
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::grouped;
+use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 use uuid::Uuid;
-
-/// A group of the incidents, the first of which leads it.
-pub(crate) async fn grouped(app: &App, organisation: Uuid, incidents: &[Uuid]) -> Uuid {
-    let mut tx = app.shared.store.begin().await.unwrap();
-    let now = tx.now().await.unwrap();
-    let group = StoredGroup {
-        id: clock::new_id(),
-        cause: Cause { kind: CauseKind::Host, value: "edge.example.com".into() },
-        summary: "2 monitors on the host edge.example.com are down".into(),
-        lead_incident_id: incidents[0],
-        opened_at: now,
-        resolved_at: None,
-        paged: true,
-        quiet: false,
-        newest_started_at: now,
-        interval_ms: 60_000,
-    };
-    groups::insert(&mut tx, organisation, &group).await.unwrap();
-    groups::set_members(
-        &mut tx,
-        organisation,
-        incidents.iter().map(|id| (*id, Some(group.id))).collect(),
-    )
-    .await
-    .unwrap();
-    let announced =
-        incidents.iter().map(|id| (*id, Announcement { at: now, finding: Finding::Down }));
-    hyperverge_control_store::incidents::announce(&mut tx, organisation, &announced.collect())
-        .await
-        .unwrap();
-    tx.commit().await.unwrap();
-    group.id
-}
 
 #[tokio::test]
 async fn a_group_shows_its_cause_and_its_members() {

@@ -1,9 +1,9 @@
 //! Uptime, charts, lanes of incidents, and the size of the database.
 
-use crate::incidents::opened;
 use crate::results::watched;
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::opened;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

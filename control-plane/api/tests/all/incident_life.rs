@@ -1,6 +1,5 @@
 //! What people do with an incident: find it, talk about it, write it up.
 
-use crate::incidents::opened;
 use axum::body::Body;
 use http::{Method, Request};
 use hyperverge_control_api::Timestamp;
@@ -9,6 +8,7 @@ use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::deliveries;
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 use uuid::Uuid;

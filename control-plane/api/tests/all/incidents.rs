@@ -1,70 +1,10 @@
 //! Incidents as people meet them: listed, read, acknowledged, and ended by a change.
 
 use http::Method;
-use hyperverge_control_base::clock;
-use hyperverge_control_core::correlation::{RegionState, RegionView, Scope, Verdict};
-use hyperverge_control_core::incident::{Failure, Notify};
 use hyperverge_control_core::people::Role;
-use hyperverge_control_core::severity::Severity;
-use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_control_store::states::{self, MonitorState};
-use hyperverge_control_store::{monitors, regions};
-use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::opened;
 use serde_json::{Value, json};
-use uuid::Uuid;
-
-const STARTED: i64 = 1_769_860_800_000;
-
-/// A monitor that is down everywhere, with its open incident: the ids of both.
-pub(crate) async fn opened(app: &App, organisation: Uuid, name: &str) -> (String, String) {
-    let mut tx = app.shared.store.begin().await.unwrap();
-    let now = tx.now().await.unwrap();
-    regions::ensure(&mut tx, organisation, clock::new_id(), "eu-west", now).await.unwrap();
-    let spec = json!({ "name": name, "target": "https://example.com/", "regions": ["eu-west"] });
-    let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap();
-    let monitor_id = clock::new_id();
-    monitors::insert(&mut tx, &app.shared.keys, organisation, monitor_id, &spec, now)
-        .await
-        .unwrap();
-    let (verdict, scope) = (Verdict::Down, Scope::Global);
-    let state = MonitorState {
-        monitor_id,
-        generation: 2,
-        verdict,
-        scope: Some(scope),
-        since: STARTED,
-        turns: Vec::new(),
-        settle_until: None,
-        recovered_at: None,
-        recheck: None,
-    };
-    states::set_verdict(&mut tx, organisation, &state).await.unwrap();
-    let region = RegionView {
-        region: "eu-west".into(),
-        region_id: None,
-        state: RegionState::Down,
-        since: Some(STARTED),
-        reason: Some("connect_refused".into()),
-        message: Some("connection refused".into()),
-    };
-    let summary = format!("{name} is down everywhere: connection refused");
-    let failure = Failure {
-        verdict,
-        severity: Severity::Critical,
-        regions: vec![region],
-        notify: Notify::With(None),
-        ..Failure::warning("connect_refused", summary, STARTED, "1 of 1 regions")
-    };
-    let kind = SubjectKind::Monitor;
-    let subject = Subject { kind, id: monitor_id.to_string(), name: name.into() };
-    let followed =
-        incidents::follow(&mut tx, organisation, &subject, |_| failure.into(), json!({}), now);
-    let incident = followed.await.unwrap().1.unwrap();
-    tx.commit().await.unwrap();
-    (incident.to_string(), monitor_id.to_string())
-}
 
 #[tokio::test]
 async fn an_incident_has_the_shape_that_clients_rely_on() {

@@ -1,13 +1,13 @@
 //! Links of notifications: opening one changes nothing, its button does.
 
 use crate::channels::webhook;
-use crate::incidents::opened;
 use axum::body::Body;
 use http::header::CONTENT_TYPE;
 use http::{Method, Request};
 use hyperverge_control_core::notification::{Notice, NoticeKind, NoticeSubject};
 use hyperverge_control_services::notify::action_links;
 use hyperverge_test_fixtures::app::{Answer, App};
+use hyperverge_test_fixtures::seed::opened;
 use serde_json::json;
 use uuid::Uuid;
 

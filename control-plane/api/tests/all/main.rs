@@ -2,11 +2,12 @@
 //!
 //! Each test has a database of its own (`App`); requests go through every
 //! layer. To add a story: a module here. A new route also wants its row in
-//! `tenancy.rs`.
+//! `control-plane/tests/support/operations.rs`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod as_people_write;
+mod audit_credentials;
 mod auth;
 mod backtests;
 mod bad_input;
@@ -28,7 +29,6 @@ mod groups;
 mod heartbeats;
 mod history;
 mod holds;
-mod imports;
 mod incident_life;
 mod incidents;
 mod job_notices;
@@ -46,10 +46,8 @@ mod page_passwords;
 mod paths;
 mod people;
 mod pipelines;
-mod places;
 mod planned_work;
 mod probe_metrics;
-mod quoted;
 mod references;
 mod renames;
 mod replicas;
@@ -61,8 +59,7 @@ mod secrets;
 mod sign_in;
 mod skeleton;
 mod status_pages;
-mod subscriber_queues;
-mod subscribers;
-mod tenancy;
+#[path = "../support/mod.rs"]
+mod support;
 mod trials;
 mod window_changes;

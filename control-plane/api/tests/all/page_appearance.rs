@@ -1,8 +1,8 @@
 //! Logo, colour, links and framing of status pages, and posts from incidents.
 
-use crate::incidents::opened;
 use http::Method;
 use hyperverge_test_fixtures::editor::{Editor, page};
+use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 

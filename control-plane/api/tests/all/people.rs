@@ -3,80 +3,14 @@
 
 mod accounts;
 mod linking;
-mod provider;
 mod providers;
 mod standing;
 
+use crate::support::people::{NEXT, sign_in, token_of};
 use http::Method;
-use hyperverge_control_base::clock;
-use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::people::Role;
-use hyperverge_control_core::people::second_factor::SecondFactor;
-use hyperverge_control_store::{params, second_factors};
-use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
-use hyperverge_test_servers::python::SmtpServer;
+use hyperverge_test_fixtures::app::{App, PASSWORD};
 use serde_json::{Value, json};
-
-const NEXT: &str = "another long pass phrase";
-
-async fn sign_in(app: &App, email: &str, password: &str, code: &str) -> Answer {
-    let body = json!({ "email": email, "password": password, "code": code });
-    app.post("/auth/login", "", body).await
-}
-
-/// The part of a link behind its `#`.
-fn token_of(link: &Value) -> String {
-    link.as_str().unwrap().split_once('#').unwrap().1.to_owned()
-}
-
-/// Starts a mail server, to which `app` sends from then on.
-async fn mail_server(app: &App) -> SmtpServer {
-    let server = SmtpServer::start().await;
-    let mut settings = Settings::clone(&app.shared.settings());
-    settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
-    app.shared.change_settings(settings);
-    server
-}
-
-/// The subject of the next mail.
-async fn subject_of(server: &mut SmtpServer) -> String {
-    server.next().await.headers["subject"].as_str().unwrap().to_owned()
-}
-
-/// Returns an access token and a recovery code.
-async fn turn_on_second_factor(app: &App, email: &str) -> (String, String) {
-    let token = app.login(email).await["access_token"].as_str().unwrap().to_owned();
-    let made = app.post("/api/v1/me/second-factor", &token, json!({ "password": PASSWORD })).await;
-    let code = authenticator(made.expect(200).json()["secret"].as_str().unwrap());
-    let codes = app.post("/api/v1/me/second-factor/confirm", &token, json!({ "code": code })).await;
-    (token, codes.expect(200).json()["recovery_codes"][0].as_str().unwrap().to_owned())
-}
-
-#[tokio::test]
-async fn invitation_names_the_person_behind_a_token_in_mail_and_page() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
-    let mut mails = mail_server(&app).await;
-    let inviter = app.get("/api/v1/me", &owner).await.expect(200).json()["email"].clone();
-    let program = json!({ "name": "onboarding", "role": "admin" });
-    let program = app.post("/api/v1/api-tokens", &owner, program).await.expect(201).json();
-    for caller in [owner.as_str(), program["token"].as_str().unwrap()] {
-        let ann = json!({ "email": "ann@example.com", "role": "editor" });
-        let link = app.post("/api/v1/people", caller, ann).await.expect(201).json();
-        let text = mails.next().await.text;
-        assert!(text.contains(&format!("{} has invited you", inviter.as_str().unwrap())), "{text}");
-        let body = json!({ "token": token_of(&link["invitation"]) });
-        // Reading does not use the invitation up.
-        for _ in 0..2 {
-            let read = app.post("/api/v1/auth/invitation", "", body.clone()).await;
-            let read = read.expect(200).json();
-            assert_eq!((&read["invited_by"], &read["role"]), (&inviter, &json!("editor")));
-        }
-        let withdrawal = "/api/v1/people/invitations/ann@example.com";
-        app.call(Method::DELETE, withdrawal, &owner, Value::Null).await.expect(204);
-        app.post("/api/v1/auth/invitation", "", body).await.expect(410);
-    }
-}
 
 #[tokio::test]
 async fn an_invitation_becomes_an_account_once() {
@@ -172,44 +106,6 @@ async fn a_new_password_ends_the_other_sessions() {
     app.get("/api/v1/me", &here).await.expect(200);
     sign_in(&app, &email, NEXT, "").await.expect(200);
     app.post("/api/v1/me/password", &here, body).await.expect(422).names("old");
-}
-
-/// What another implementation, `pyotp`, makes of the secret now.
-fn authenticator(secret: &str) -> String {
-    let python = std::env::var("HYPERVERGE_TEST_PYTHON").unwrap();
-    let program = "import pyotp, sys; print(pyotp.TOTP(sys.argv[1]).now())";
-    let made = std::process::Command::new(python).args(["-c", program, secret]).output().unwrap();
-    assert!(made.status.success(), "{made:?}");
-    String::from_utf8(made.stdout).unwrap().trim().to_owned()
-}
-
-#[tokio::test]
-async fn a_code_is_good_once_and_a_recovery_code_too() {
-    let app = App::new().await;
-    let (organisation, _) = app.organisation().await;
-    let (id, email) = app.person(organisation, Role::Viewer).await;
-    let token = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
-    let body = json!({ "password": PASSWORD });
-    let made = app.post("/api/v1/me/second-factor", &token, body).await.expect(200).json();
-    assert!(made["qr"].as_array().unwrap().len() > 20);
-    let code = authenticator(made["secret"].as_str().unwrap());
-    sign_in(&app, &email, PASSWORD, "").await.expect(200);
-    let confirm = json!({ "code": code });
-    let codes = app.post("/api/v1/me/second-factor/confirm", &token, confirm).await.expect(200);
-    let recovery = codes.json()["recovery_codes"][0].as_str().unwrap().to_owned();
-
-    sign_in(&app, &email, PASSWORD, "").await.expect(401).names("code");
-    sign_in(&app, &email, PASSWORD, &recovery).await.expect(200);
-    sign_in(&app, &email, PASSWORD, &code).await.expect(401).names("code");
-    sign_in(&app, &email, PASSWORD, &recovery).await.expect(429);
-
-    let mut tx = app.shared.store.begin().await.unwrap();
-    let stored = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
-    let (factor, used): (SecondFactor, Option<i64>) = stored.unwrap();
-    assert_eq!(used, factor.step(&code, clock::wall_ms()).or(used));
-    let row = tx.fetch_optional("SELECT sealed_factor FROM users WHERE id = $1", params![id]).await;
-    let sealed: Vec<u8> = row.unwrap().unwrap().get("sealed_factor").unwrap();
-    assert_ne!(sealed, factor.bytes());
 }
 
 #[tokio::test]

@@ -1,6 +1,5 @@
 //! The newest results as Prometheus scrapes them.
 
-use crate::fleet::enrolled;
 use axum::body::Body;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -10,6 +9,7 @@ use hyperverge_control_store::assignments::{self, Assignment};
 use hyperverge_control_store::regions;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
+use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::json;
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! What names a monitor, and what happens to it when the monitor is deleted.
 
-use crate::incidents::opened;
 use hyperverge_test_fixtures::editor::{Editor, id, page};
+use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 

@@ -1,9 +1,9 @@
 //! References follow a renamed monitor.
 
-use crate::incidents::opened;
 use http::Method;
 use hyperverge_control_store::{monitors, params};
 use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
+use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 

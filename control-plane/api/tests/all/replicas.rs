@@ -7,6 +7,7 @@ use http::Request;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::Store;
 use hyperverge_test_fixtures::app::{App, PASSWORD};
+use hyperverge_test_fixtures::seed::{enrolled, opened};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
@@ -95,8 +96,8 @@ async fn every_list_and_read_answers_on_both() {
     on_both(async |store| {
         let app = App::over(store);
         let (organisation, token) = app.organisation().await;
-        let (incident, monitor) = crate::incidents::opened(&app, organisation, "checkout").await;
-        let agent = crate::fleet::enrolled(&app, organisation, "eu-west").await;
+        let (incident, monitor) = opened(&app, organisation, "checkout").await;
+        let agent = enrolled(&app, organisation, "eu-west").await;
         for path in [
             "monitors".to_owned(),
             "overview".to_owned(),
@@ -161,7 +162,7 @@ async fn an_incident_has_one_handler_and_no_gaps_in_its_timeline() {
         let apps = replicas(&store);
         let (organisation, token) = apps[0].organisation().await;
         let other = apps[0].member(organisation, Role::Editor).await;
-        let (incident, _) = crate::incidents::opened(&apps[0], organisation, "checkout").await;
+        let (incident, _) = opened(&apps[0], organisation, "checkout").await;
         let path = format!("/api/v1/incidents/{incident}");
         let (acknowledge, comments) = (format!("{path}/acknowledge"), format!("{path}/comments"));
         let acknowledged = join_all((0..6).map(|n| {

@@ -1,10 +1,10 @@
 //! What regions see, now and before.
 
-use crate::fleet::enrolled;
 use http::Method;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::{regions, states};
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

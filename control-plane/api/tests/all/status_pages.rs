@@ -1,78 +1,8 @@
 //! Status pages as visitors get them.
 
-use crate::incidents::opened;
 use http::Method;
 use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
-use serde_json::{Value, json};
-use std::io::Write;
-use std::process::{Command, Stdio};
-
-const HOSTILE: &str = "<b onclick=x>Shop</b> & ]]> \"pay\"";
-/// What an independent parser reads in a feed.
-const FEED: &str = "
-import feedparser, json, sys
-feed = feedparser.parse(sys.stdin.buffer.read())
-assert not feed.bozo, feed.bozo_exception
-print(json.dumps([feed.feed.title, feed.entries[0].title, feed.entries[0].content[0].value]))
-";
-
-fn read_feed(feed: &str) -> Value {
-    let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect("run the tests by `make test`");
-    let mut command = Command::new(python);
-    command.args(["-c", FEED]).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut child = command.spawn().unwrap();
-    child.stdin.take().unwrap().write_all(feed.as_bytes()).unwrap();
-    serde_json::from_slice(&child.wait_with_output().unwrap().stdout).unwrap()
-}
-
-fn page(name: &str) -> Value {
-    json!({ "name": name, "title": HOSTILE, "published": true, "groups": [{ "name": "All", "parts": [
-        { "name": "Payments", "monitors": ["hidden-name"] }, { "name": HOSTILE },
-    ] }] })
-}
-
-#[tokio::test]
-async fn visitors_see_parts_and_posts_and_nothing_of_monitors() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, owner) = app.organisation().await;
-        let (_, monitor) = opened(&app, organisation, "hidden-name").await;
-        let name = format!("acme-{}", &monitor[30..]);
-        app.post("/api/v1/status-pages", &owner, page(&name)).await.expect(201);
-        let post = json!({ "page": name, "kind": "incident", "title": HOSTILE, "parts": [HOSTILE],
-            "updates": [{ "state": "looking", "text": HOSTILE }] });
-        app.post("/api/v1/status-posts", &owner, post).await.expect(201);
-
-        let path = format!("/status/{name}");
-        let html = app.get(&path, "").await.expect(200);
-        assert!(html.text.contains("Payments and &lt;b onclick=x&gt;Shop"), "{}", html.text);
-        assert!(html.text.contains("Looking into it") && !html.text.contains("<b onclick"));
-        assert!(html.text.len() < 40_000, "{}", html.text.len());
-        assert_eq!(html.headers["cache-control"], "public, max-age=15");
-        let json = app.get(&format!("{path}.json"), "").await.expect(200);
-        let parts = &json.json()["groups"][0]["parts"];
-        assert_eq!(parts[0]["state"], "disrupted");
-        assert_eq!(parts[0]["name"], "Payments");
-        let feed = app.get(&format!("{path}.atom"), "").await.expect(200);
-        let read = read_feed(&feed.text);
-        assert!(read[1].as_str().unwrap().contains("Shop"), "{read}");
-        assert!(read[2].as_str().unwrap().contains("Looking into it"), "{read}");
-        let badge = app.get(&format!("{path}.svg"), "").await.expect(200);
-        assert!(badge.text.contains(">disrupted</text>"), "{}", badge.text);
-        let shields = app.get(&format!("{path}.shields.json"), "").await.expect(200).json();
-        assert_eq!(
-            (&shields["schemaVersion"], &shields["message"]),
-            (&json!(1), &json!("disrupted"))
-        );
-        for answer in [&html, &json, &feed, &badge] {
-            for secret in ["hidden-name", "example.com", "refused", "eu-west", &monitor] {
-                assert!(!answer.text.contains(secret), "{secret}: {}", answer.text);
-            }
-        }
-    })
-    .await;
-}
+use serde_json::json;
 
 #[tokio::test]
 async fn a_page_that_is_not_published_or_not_there_is_nowhere() {

@@ -1,11 +1,11 @@
 //! Checks of monitors that nobody has saved, as far as they go without an agent. `console.rs` of the scenarios
 //! makes real ones.
 
-use crate::fleet::enrolled;
 use axum::body::Body;
 use http::Request;
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::{Value, json};
 
 fn shop() -> Value {

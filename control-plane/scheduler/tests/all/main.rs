@@ -26,7 +26,6 @@ mod planner;
 mod quiet;
 mod receivers;
 mod replay;
-mod report_mails;
 mod retention;
 mod stopped_members;
 mod teams;

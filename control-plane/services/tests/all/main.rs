@@ -3,3 +3,5 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod notify;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,6 +1,6 @@
 //! Every table has a rule of retention, or a reason why it needs none.
 
-use super::schema::columns;
+use crate::support::schema::columns;
 use hyperverge_control_store::retention;
 use hyperverge_test_servers::back_ends::on_both;
 use std::collections::BTreeSet;

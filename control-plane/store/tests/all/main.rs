@@ -1,9 +1,4 @@
-//! The store's contract: every story runs on both back ends.
-//!
-//! `HYPERVERGE_TEST_POSTGRES_URL` names a PostgreSQL where databases may be
-//! created (`scripts/with-postgres` makes a private one). Without it the suite
-//! fails: a back end that was not tested is not a pass. To add a story: a module
-//! whose test calls `back_ends::on_both`.
+//! The store's contract. Tests use `back_ends::on_both`, so that they cover both databases.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -16,6 +11,7 @@ mod groups;
 mod growth;
 mod idempotency;
 mod incidents;
+mod install_lines;
 mod intents;
 mod keys;
 mod known_addresses;
@@ -24,10 +20,11 @@ mod login_sessions;
 mod monitor;
 mod monitors;
 mod organisations;
-mod pooler;
 mod regions;
 mod results;
 mod schema;
 mod sealing;
 mod states;
+#[path = "../support/mod.rs"]
+mod support;
 mod unused;

@@ -1,42 +1,126 @@
-//! A fresh store on each back end.
+//! Test databases, cloned from a template that each test binary migrates once.
 
+use hyperverge_control_base::clock;
 use hyperverge_control_store::Store;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+use url::Url;
 
-/// Runs `story` on an empty SQLite file, then on an empty PostgreSQL database.
-pub async fn on_both<F>(story: impl Fn(Store) -> F)
+/// The URL of a PostgreSQL superuser. `scripts/test-environment` sets it.
+const POSTGRES_URL: &str = "HYPERVERGE_TEST_POSTGRES_URL";
+/// Set by `make test-system` when it repeats the tests of `make test` on PostgreSQL.
+const SKIP_SQLITE: &str = "HYPERVERGE_TEST_SKIP_SQLITE";
+
+/// Runs `test` on a new SQLite database, and again on PostgreSQL if a server is configured.
+///
+/// `make test-system` always configures one, so CI covers both databases.
+pub async fn on_both<F>(test: impl Fn(Store) -> F)
 where
     F: Future<Output = ()>,
 {
-    let dir = tempfile::tempdir().unwrap();
-    let url = format!("sqlite://{}", dir.path().join("store.db").display());
-    let store = Store::open(&url).await.unwrap();
-    story(store.clone()).await;
-    store.close().await;
-
-    // `make check` needs no installed server.
-    if std::env::var("HYPERVERGE_TEST_POSTGRES_URL").is_ok_and(|server| server == "none") {
-        return;
+    let skip_sqlite = std::env::var_os(SKIP_SQLITE).is_some();
+    if !skip_sqlite {
+        let dir = tempfile::tempdir().unwrap();
+        let store = sqlite_store(dir.path()).await;
+        test(store.clone()).await;
+        store.close().await;
     }
-    let url = fresh_postgres().await;
-    let store = Store::open(&url).await.unwrap();
-    story(store.clone()).await;
-    store.close().await;
+
+    if skip_sqlite || std::env::var_os(POSTGRES_URL).is_some() {
+        let store = postgres_store().await;
+        test(store.clone()).await;
+        store.close().await;
+    }
 }
 
-/// A new database on the test server; its URL.
+/// Opens a new, migrated SQLite database in `dir`.
+pub async fn sqlite_store(dir: &Path) -> Store {
+    let path = dir.join("store.db");
+    fs::copy(sqlite_template().await, &path).unwrap();
+    open_sqlite(&path).await
+}
+
+/// Opens a new, migrated PostgreSQL database.
+pub async fn postgres_store() -> Store {
+    let template = postgres_template().await;
+    let name = create_database(&template).await;
+    Store::open(&database_url(&name)).await.unwrap()
+}
+
+/// Creates an empty PostgreSQL database, without tables, and returns its URL.
 pub async fn fresh_postgres() -> String {
-    let server = std::env::var("HYPERVERGE_TEST_POSTGRES_URL").expect(
-        "HYPERVERGE_TEST_POSTGRES_URL must name a PostgreSQL server: run the tests by `make test`",
-    );
-    let name = format!("hv_{}", hyperverge_control_base::clock::new_id().simple());
-    let mut admin = PgConnection::connect(&server).await.unwrap();
-    sqlx::raw_sql(AssertSqlSafe(format!("CREATE DATABASE {name}")))
-        .execute(&mut admin)
-        .await
-        .unwrap();
+    database_url(&create_database("template1").await)
+}
+
+/// Returns the path of the template, which is stored next to the test binary.
+async fn sqlite_template() -> PathBuf {
+    let binary = std::env::current_exe().unwrap();
+    let template = binary.with_extension("template.db");
+
+    // Tests run in parallel threads or processes, and only the first one should migrate.
+    let lock = File::create(binary.with_extension("template.lock")).unwrap();
+    lock.lock().unwrap();
+    if !template.exists() || modified(&template) < modified(&binary) {
+        let dir = tempfile::tempdir_in(binary.parent().unwrap()).unwrap();
+        let draft = dir.path().join("draft.db");
+        let store = open_sqlite(&draft).await;
+        store.close().await;
+        let log = fs::metadata(dir.path().join("draft.db-wal")).map_or(0, |log| log.len());
+        assert_eq!(log, 0, "closing the store must move every page into the database file");
+        fs::rename(draft, &template).unwrap();
+    }
+    lock.unlock().unwrap();
+    template
+}
+
+/// Returns the name of the template database.
+async fn postgres_template() -> String {
+    // The migrations are compiled into the test binary, so a rebuild needs a new template.
+    let built = modified(&std::env::current_exe().unwrap()).duration_since(UNIX_EPOCH).unwrap();
+    let template = format!("hv_template_{}", built.as_nanos());
+
+    // The lock is released when the connection closes.
+    let mut admin = PgConnection::connect(&server_url()).await.unwrap();
+    let lock = sqlx::query("SELECT pg_advisory_lock(hashtext($1))").bind(&template);
+    lock.execute(&mut admin).await.unwrap();
+    let find = sqlx::query("SELECT 1 FROM pg_database WHERE datname = $1").bind(&template);
+    if find.fetch_optional(&mut admin).await.unwrap().is_none() {
+        let draft = create_database("template1").await;
+        Store::open(&database_url(&draft)).await.unwrap().close().await;
+        let rename = format!("ALTER DATABASE {draft} RENAME TO {template}");
+        sqlx::raw_sql(AssertSqlSafe(rename)).execute(&mut admin).await.unwrap();
+    }
     admin.close().await.unwrap();
-    let mut url = url::Url::parse(&server).unwrap();
-    url.set_path(&name);
+    template
+}
+
+/// Clones `template`, and returns the name of the new database.
+async fn create_database(template: &str) -> String {
+    let name = format!("hv_{}", clock::new_id().simple());
+    let mut admin = PgConnection::connect(&server_url()).await.unwrap();
+    let create = format!("CREATE DATABASE {name} TEMPLATE {template}");
+    sqlx::raw_sql(AssertSqlSafe(create)).execute(&mut admin).await.unwrap();
+    admin.close().await.unwrap();
+    name
+}
+
+async fn open_sqlite(path: &Path) -> Store {
+    Store::open(&format!("sqlite://{}", path.display())).await.unwrap()
+}
+
+fn server_url() -> String {
+    std::env::var(POSTGRES_URL)
+        .unwrap_or_else(|_| panic!("{POSTGRES_URL} is not set; run this with `make test-system`"))
+}
+
+fn database_url(name: &str) -> String {
+    let mut url = Url::parse(&server_url()).unwrap();
+    url.set_path(name);
     url.into()
+}
+
+fn modified(path: &Path) -> SystemTime {
+    fs::metadata(path).unwrap().modified().unwrap()
 }

@@ -28,7 +28,7 @@ print('{}')
 
 fn python(script: &str) -> Command {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect(
-        "HYPERVERGE_TEST_PYTHON must name a Python with standardwebhooks and aiosmtpd: run the tests by `make test`",
+        "HYPERVERGE_TEST_PYTHON must name a Python with standardwebhooks and aiosmtpd: run the tests with `make test-system`",
     );
     let mut command = Command::new(python);
     command.args(["-c", script]).kill_on_drop(true);

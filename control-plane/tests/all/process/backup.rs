@@ -1,71 +1,14 @@
 //! `backup` and `restore` as an operator uses them.
 
-use crate::process::program::{Output, Place};
-use hyperverge_control_base::keys::{self, Absent, Keys};
-use hyperverge_control_base::settings::{Secret, Settings};
-use hyperverge_control_plane::startup::known_keys;
+use crate::support::installed::{PASSPHRASE, count};
+use crate::support::program::Place;
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_servers::back_ends::fresh_postgres;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-
-pub(crate) const PASSPHRASE: (&str, &str) =
-    ("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse battery");
-
-impl Place {
-    /// A place where a control plane ran once.
-    pub(crate) fn installed() -> Self {
-        let place = Self::new();
-        drop(place.serve(&[]));
-        place
-    }
-
-    pub(crate) fn succeeds(&self, args: &[&str]) -> Output {
-        let output = self.run(args, &[PASSPHRASE], "");
-        assert_eq!(output.code, Some(0), "{args:?}: {output:?}");
-        output
-    }
-
-    /// What a command that has to fail says.
-    pub(crate) fn refuses(&self, args: &[&str], environment: &[(&str, &str)]) -> String {
-        let output = self.run(args, environment, "");
-        assert_eq!(output.code, Some(1), "{args:?}: {output:?}");
-        output.stderr
-    }
-
-    pub(crate) fn key(&self, name: &str) -> String {
-        fs::read_to_string(self.path().join("keys").join(name)).unwrap()
-    }
-
-    /// Makes the keys of an installation on this database, as a first start does.
-    pub(crate) async fn make_keys(&self, database: &str) -> (Settings, Keys) {
-        let mut settings = Settings::default();
-        settings.database.url = Secret::new(database);
-        settings.keys.dir = self.at("keys");
-        let store = Store::open(database).await.unwrap();
-        let keys = keys::open(&settings, true, Absent::Make).unwrap();
-        known_keys::require_known(&store, &keys).await.unwrap();
-        store.close().await;
-        (settings, keys)
-    }
-
-    pub(crate) fn url(&self) -> String {
-        format!("sqlite://{}", self.at("cp.db"))
-    }
-}
-
-pub(crate) async fn count(url: &str, sql: &'static str) -> i64 {
-    let store = Store::open(url).await.unwrap();
-    let mut tx = store.read().await.unwrap();
-    let count = tx.fetch_optional(sql, params![]).await.unwrap().unwrap().get("n").unwrap();
-    drop(tx);
-    store.close().await;
-    count
-}
 
 /// Adds a pair of rows in one transaction, again and again.
 async fn write_all_the_time(url: String, stop: Arc<AtomicBool>) -> i64 {
@@ -230,50 +173,4 @@ fn a_restore_spares_what_runs_and_keeps_what_was_there() {
     assert_eq!(fs::read_to_string(Path::new(keys).join("wrapping.key")).unwrap(), before);
     assert!(database.contains("cp.db.before-restore-") && Path::new(database).exists(), "{said}");
     assert_eq!(other.serve(&[]).get("/ready").0, 200);
-}
-
-/// Runs a command as it was printed.
-fn shell(command: &str, password: &str) {
-    let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
-    let script = format!("PATH=\"$({programs} --find):$PATH\"; {command}");
-    let output = Command::new("bash").args(["-ec", &script]).env("PGPASSWORD", password).output();
-    let output = output.unwrap();
-    assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
-}
-
-/// The command for the operator to run, out of what was printed.
-fn printed(output: &str) -> &str {
-    let command = output.lines().find(|line| line.starts_with("  pg_"));
-    command.unwrap_or_else(|| panic!("no command in {output}")).trim()
-}
-
-#[tokio::test]
-async fn on_postgresql_the_commands_that_it_prints_move_the_database() {
-    let (old, new) = (fresh_postgres().await, fresh_postgres().await);
-    let password = url::Url::parse(&old).unwrap().password().unwrap().to_owned();
-    let place = Place::new();
-    let database = [("HYPERVERGE_DATABASE__URL", old.as_str()), PASSPHRASE];
-    let create = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
-    assert_eq!(place.run(&create, &database, "a good long password\n").code, Some(0));
-    place.make_keys(&old).await;
-    let keys = format!("keys.dir={}", place.at("keys"));
-    let file = place.at("b");
-    let made = place.run(&["backup", "--set", &keys, &file], &database, "");
-    assert_eq!(made.code, Some(0), "{made:?}");
-    assert!(!made.stdout.contains(&password), "{made:?}");
-    shell(printed(&made.stdout), &password);
-
-    let elsewhere = Place::new();
-    let database = [("HYPERVERGE_DATABASE__URL", new.as_str()), PASSPHRASE];
-    let keys = format!("keys.dir={}", elsewhere.at("keys"));
-    let restore = ["restore", "--set", &keys, &file];
-    let empty = elsewhere.refuses(&restore, &database);
-    assert!(empty.contains("the database is empty; load its dump first"), "{empty}");
-    shell(printed(&empty), &password);
-    let restored = elsewhere.run(&restore, &database, "");
-    assert_eq!(restored.code, Some(0), "{restored:?}");
-    assert_eq!(elsewhere.key("wrapping.key").trim(), place.key("wrapping.key").trim());
-    assert_eq!(count(&new, "SELECT COUNT(*) AS n FROM organisations").await, 1);
-    let sqlite = elsewhere.refuses(&["restore", &file], &[PASSPHRASE]);
-    assert!(sqlite.contains("belongs to a PostgreSQL database"), "{sqlite}");
 }

@@ -1,6 +1,7 @@
 //! Commands that do one thing and end.
 
-use crate::process::program::Place;
+use crate::support::program::Place;
+use rustix::process::Signal;
 use std::os::unix::fs::DirBuilderExt;
 
 #[test]
@@ -79,7 +80,7 @@ fn ordinary_forms_of_a_network_are_taken() {
     assert_eq!(checked.code, Some(0), "{checked:?}");
     let program = place.serve(&[allow]);
     assert_eq!(program.get("/ready").0, 200);
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     let (code, log) = program.end();
     assert!(code == Some(0) && !log.contains("ERROR"), "{log}");
 }

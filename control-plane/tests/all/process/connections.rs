@@ -1,6 +1,7 @@
 //! Connections that do nothing do not keep others out.
 
-use crate::process::program::{Place, Program, limited};
+use crate::support::program::{Place, Program, limited};
+use rustix::process::Signal;
 use std::io::Write;
 use std::net::TcpStream;
 
@@ -24,7 +25,7 @@ fn silent_connections_make_room_for_new_ones() {
     for path in ["/live", "/ready", "/metrics"] {
         assert_eq!(program.get(path).0, 200, "{path}");
     }
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     let (code, log) = program.end();
     assert_eq!(code, Some(0), "{log}");
     assert!(!log.contains("before all work was finished"), "{log}");

@@ -1,6 +1,7 @@
 //! The tcp listener as proxies, browsers and scrapers use it.
 
-use crate::process::program::{Place, Program};
+use crate::support::program::{Place, Program};
+use rustix::process::Signal;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
@@ -54,12 +55,12 @@ fn headers_of_an_unnamed_proxy_are_reported_once() {
         ask(&program, &format!("GET /monitors HTTP/1.1\r\n{header}"));
     }
     assert_eq!(program.wait_for(IGNORED)["level"], "WARN");
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     let (_, log) = program.end();
     assert!(!log.contains(IGNORED), "{log}");
 
     let program = place.serve(&["--set", "server.trusted_proxies=127.0.0.1"]);
     ask(&program, "GET /monitors HTTP/1.1\r\nx-forwarded-for: 192.0.2.1");
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     assert!(!program.end().1.contains(IGNORED));
 }

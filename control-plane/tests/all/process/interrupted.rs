@@ -1,7 +1,7 @@
 //! `kill -9` during `backup` and `restore`, at moments that their files tell.
 
-use crate::process::backup::{PASSPHRASE, count};
-use crate::process::program::Place;
+use crate::support::installed::{PASSPHRASE, count};
+use crate::support::program::Place;
 use std::fs;
 use std::path::Path;
 use std::process::Child;

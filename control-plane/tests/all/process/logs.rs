@@ -1,6 +1,7 @@
 //! Logs keep their targets. Standard error that fails or hangs neither ends nor blocks the program.
 
-use crate::process::program::{Place, Program};
+use crate::support::program::{Place, Program};
+use rustix::process::{Pid, Signal, kill_process};
 use std::fs::File;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
@@ -26,7 +27,7 @@ fn released_directive_selects_lines_with_released_target() {
     let mut program = place.serve(&["--set", level]);
     assert_eq!(program.get("/api/v1/monitors").0, 401);
     assert_eq!(program.wait_for("answered")["target"], "hyperverge_control_plane::api::exchange");
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     assert_eq!(program.wait_for("stopped")["target"], "hyperverge_control_plane::app");
 }
 
@@ -36,7 +37,7 @@ fn a_reader_that_hangs_does_not_block_it() {
     let program = place.serve(&["--set", "log.level=debug"]);
     make_it_log(&program);
     assert_eq!(program.get("/ready").0, 200);
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     assert_eq!(program.end_unread(), Some(0));
 }
 
@@ -47,7 +48,7 @@ fn a_reader_that_is_gone_does_not_end_it() {
     program.close_log();
     make_it_log(&program);
     assert_eq!(program.get("/ready").0, 200);
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     assert_eq!(program.end_unread(), Some(0));
 }
 
@@ -64,8 +65,7 @@ fn a_full_disk_ends_neither_its_start_nor_its_work() {
     while !healthy() {
         assert_eq!(child.try_wait().unwrap(), None, "it ended");
     }
-    let kill = std::process::Command::new("kill").arg(child.id().to_string()).status();
-    assert!(kill.unwrap().success());
+    kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(0));
 
     let mut wrong = place.command(&["serve", "--set", "log.level=loud"]);

@@ -2,7 +2,7 @@
 //!
 //! `make test` kills it a few times, `make campaign NAME=notifications` as often as `HYPERVERGE_TEST_KILLS` says.
 
-use crate::process::program::{Place, Program};
+use crate::support::program::{Place, Program};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{
     ChannelConfig, Notice, NoticeKind, NoticeSubject, WebhookConfig,
@@ -13,6 +13,8 @@ use hyperverge_control_store::deliveries::{self, NewDelivery};
 use hyperverge_control_store::{Store, params};
 use hyperverge_test_servers::receiver::Receiver;
 use rand::RngExt;
+use rand::SeedableRng;
+use rand::rngs::StdRng;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -116,7 +118,7 @@ async fn repeated_after(kills: usize, waiting: usize) -> usize {
     drop(place.serve(&[]));
     let store = Store::open(&place.url()).await.unwrap();
     let channel = insert_channel(&store, &place, receiver.url()).await;
-    let (mut rng, mut made) = (clock::rng(), 0);
+    let (mut rng, mut made) = (StdRng::seed_from_u64(1), 0);
     for _ in 0..kills {
         let mut tx = store.read().await.unwrap();
         let pending = usize::try_from(deliveries::counts(&mut tx).await.unwrap().0).unwrap();

@@ -1,7 +1,7 @@
 //! The host name of a status page disturbs no other organisation.
 
-use crate::process::client::{Client, Site};
-use crate::process::program::Program;
+use crate::support::client::{Client, Site};
+use crate::support::program::Program;
 use serde_json::{Value, json};
 
 const HOST: &str = "hyperverge.internal.example.com";

@@ -1,25 +1,8 @@
 //! The rate limit of the API, by token and by address.
 
-use crate::process::client::{Answer, Client, Site, credentials};
+use crate::support::client::{Site, credentials};
+use crate::support::rate_limit::{LOW, api_token, refusal};
 use serde_json::{Value, json};
-use std::process::Command;
-
-/// Each client has ten requests at once, and then one in a second.
-const LOW: [&str; 3] = [
-    "limits.token_requests_per_second=1",
-    "limits.address_requests_per_second=1",
-    "server.trusted_proxies=127.0.0.1",
-];
-
-/// Sends requests until one is refused.
-fn refusal(send: impl Fn(u32) -> Answer) -> Answer {
-    (0..200).map(send).find(|answer| answer.status == 429).expect("a refusal")
-}
-
-fn api_token(owner: &Client, name: &str) -> String {
-    let made = owner.post("/api/v1/api-tokens", &json!({ "name": name, "role": "editor" }));
-    made.json()["token"].as_str().unwrap().to_owned()
-}
 
 #[test]
 fn token_at_its_limit_gets_429_and_spares_other_clients() {
@@ -81,21 +64,4 @@ fn made_up_tokens_use_up_only_their_address() {
     for path in [&job, &format!("{job}/fail"), "/ready", "/live", "/status/shop", "/ui/"] {
         assert!((0..15).all(|_| flood.get(path).status == 200), "{path}");
     }
-}
-
-#[test]
-fn command_line_waits_for_the_rate_limit() {
-    let site = Site::new();
-    let program = site.serve(&LOW);
-    let owner = site.organisation(&program, "first");
-    let token = api_token(&owner, "script");
-    let programs = std::env::var("HYPERVERGE_TEST_BIN_DIR").expect("run the tests by `make test`");
-    let mut export = Command::new(format!("{programs}/hyperverge"));
-    export.arg("export").env_clear().env("HYPERVERGE_TOKEN", &token);
-    export.env("HYPERVERGE_URL", format!("http://{}", program.address));
-    refusal(|_| owner.with_token(&token).get("/monitors"));
-    // It reads five lists.
-    let output = export.output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    assert!(!program.get("/metrics").1.contains("limited_total{limit=\"token\"} 1\n"));
 }

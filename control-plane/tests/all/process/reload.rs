@@ -1,7 +1,9 @@
 //! SIGHUP: what changes at run time, what waits for a restart, what is refused.
 
-use crate::process::program::{Place, Program};
-use crate::process::tls::{Files, is_ready, self_signed};
+use crate::process::tls::{Files, is_ready};
+use crate::support::certificates::self_signed;
+use crate::support::program::{Place, Program};
+use rustix::process::Signal;
 use std::path::PathBuf;
 
 const READ_AGAIN: &str = "the configuration was read again";
@@ -27,14 +29,14 @@ fn it_changes_what_can_change_and_names_what_needs_a_restart() {
         "[log]\nlevel = \"debug\"\n[mail]\nsmtp_url = \"smtp://u:hunter2@127.0.0.1:1\"\n\
          [keys]\njwt_secret = \"a secret of more than thirty-two bytes\"\n",
     );
-    program.signal("-HUP");
+    program.signal(Signal::HUP);
     let line = program.wait_for(READ_AGAIN);
     assert_eq!(line["changed"], "log.level, mail.smtp_url");
     let line = program.wait_for("these changed keys need a restart");
     assert_eq!(line["keys"], "keys.jwt_secret");
     assert_eq!(program.get("/api/v1/monitors").0, 401);
     program.wait_for("answered");
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     let (code, log) = program.end();
     assert_eq!(code, Some(0), "{log}");
     assert!(!log.contains("hunter2"), "{log}");
@@ -45,12 +47,12 @@ fn a_configuration_with_an_error_changes_nothing() {
     let place = Place::new();
     let mut program = serve(&place, "[limits]\nbody_bytes = 20000\n", &[]);
     write(&place, "[limits]\nbody_bytes = 30000\n[egress]\nallow = [\"10.0.0.0/99\"]\n");
-    program.signal("-HUP");
+    program.signal(Signal::HUP);
     let line = program.wait_for(REFUSED);
     let error = line["error"].as_str().unwrap();
     assert!(error.contains("cp.toml: egress.allow entry \"10.0.0.0/99\" must have"), "{error}");
     write(&place, "[limits]\nbody_bytes = 20000\n");
-    program.signal("-HUP");
+    program.signal(Signal::HUP);
     assert_eq!(program.wait_for(READ_AGAIN)["changed"], "");
 }
 
@@ -62,11 +64,11 @@ fn it_takes_a_new_certificate_and_keeps_the_old_one_of_a_broken_pair() {
     let [cert, key] = files.flags();
     let mut program = serve(&place, "", &[&cert, &key]);
     files.write_certificate(&new);
-    program.signal("-HUP");
+    program.signal(Signal::HUP);
     program.wait_for(REFUSED);
     assert!(is_ready(&program, old.cert.der()));
     files.write(&new);
-    program.signal("-HUP");
+    program.signal(Signal::HUP);
     program.wait_for("new connections use the renewed certificate");
     program.wait_for(READ_AGAIN);
     assert!(is_ready(&program, new.cert.der()));
@@ -78,7 +80,7 @@ fn a_signal_during_the_start_reloads_after_it() {
     let place = Place::new();
     let program = Program::spawn(place.command(&["serve"]));
     while !program.handles_hangup() {}
-    program.signal("-HUP");
+    program.signal(Signal::HUP);
     let mut program = program.listening();
     program.wait_for(READ_AGAIN);
     assert_eq!(program.get("/ready").0, 200);

@@ -1,11 +1,12 @@
 //! `serve`, from its start to its end.
 
-use crate::process::program::Place;
+use crate::support::program::Place;
+use rustix::process::Signal;
 use std::time::{Duration, Instant};
 
 #[test]
 fn it_answers_probes_and_stops_cleanly_on_either_signal() {
-    for signal in ["-TERM", "-INT"] {
+    for signal in [Signal::TERM, Signal::INT] {
         let place = Place::new();
         let program = place.serve(&[]);
         for path in ["/health", "/live", "/ready"] {

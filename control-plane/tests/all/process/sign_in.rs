@@ -1,6 +1,7 @@
 //! Signing in through a proxy: the settings, a reload and a restart.
 
-use crate::process::program::{Place, Program};
+use crate::support::program::{Place, Program};
+use rustix::process::Signal;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
@@ -45,7 +46,7 @@ fn a_known_address_is_let_in_during_an_attack_and_after_a_restart() {
     let program = serve(&place);
     assert_eq!(post(&program, "/auth/register", ANN, "ann@example.com", PASSWORD), 201);
     assert_eq!(sign_in(&program), 200);
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     assert_eq!(program.end().0, Some(0));
 
     let program = serve(&place);
@@ -62,7 +63,7 @@ fn a_reload_changes_which_proxies_are_trusted() {
     let anybody = |n| format!("user{n}@example.com");
     assert!(is_refused_to_guess(&program, anybody), "all share the proxy's address");
     std::fs::write(&file, "[server]\ntrusted_proxies = [\"127.0.0.1\"]\n").unwrap();
-    program.signal("-HUP");
+    program.signal(Signal::HUP);
     let line = program.wait_for("the configuration was read again");
     assert_eq!(line["changed"], "server.trusted_proxies");
     assert!(!is_refused_to_guess(&program, anybody), "each has an address of its own");

@@ -1,6 +1,7 @@
 //! TLS of the server: which certificate it shows, and `healthcheck` over it.
 
-use crate::process::program::{Place, Program};
+use crate::support::certificates::self_signed;
+use crate::support::program::{Place, Program};
 use rcgen::{CertificateParams, CertifiedKey, KeyPair};
 use rustls_pki_types::CertificateDer;
 use std::io::{Read, Write};
@@ -34,10 +35,6 @@ impl Files {
     pub(crate) fn write_certificate(&self, made: &CertifiedKey<KeyPair>) {
         std::fs::write(&self.cert, made.cert.pem()).unwrap();
     }
-}
-
-pub(crate) fn self_signed() -> CertifiedKey<KeyPair> {
-    rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap()
 }
 
 /// GETs `/ready` from a server that shows `certificate`, and from no other.

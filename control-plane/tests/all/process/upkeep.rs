@@ -1,7 +1,8 @@
 //! `kill -9` while remains of deleted rows are removed from the database file.
 
-use crate::process::program::{Place, Program};
+use crate::support::program::{Place, Program};
 use hyperverge_test_servers::remains::Remains;
+use rustix::process::Signal;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;
 
@@ -39,7 +40,7 @@ async fn a_killed_process_goes_on_where_it_was() {
         let before = position(&mut remains).await;
         let program = Program::spawn(place.command(&["serve"]));
         let killed = wait_until(&mut remains, |now| now > before || now.is_none()).await;
-        program.signal("-KILL");
+        program.signal(Signal::KILL);
         program.end();
         assert!(killed.is_some(), "it was done before it could be killed");
     }
@@ -47,7 +48,7 @@ async fn a_killed_process_goes_on_where_it_was() {
 
     let program = place.serve(&[]);
     wait_until(&mut remains, |now| now.is_none()).await;
-    program.signal("-TERM");
+    program.signal(Signal::TERM);
     assert_eq!(program.end().0, Some(0));
     assert_eq!(remains.places().await.len(), 0, "{:?}", remains.places().await);
     assert_eq!(remains.text("PRAGMA integrity_check").await, "ok");

@@ -1,6 +1,6 @@
 //! The outgoing heartbeat of a real process.
 
-use crate::process::program::{Place, Program};
+use crate::support::program::{Place, Program};
 use hyperverge_test_servers::receiver::Receiver;
 use std::time::Duration;
 

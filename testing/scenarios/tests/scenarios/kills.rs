@@ -2,8 +2,7 @@
 //! target breaks and recovers. Afterwards everything that was acknowledged is
 //! stored once, and every page was delivered.
 //!
-//! The seed is printed, and `HYPERVERGE_TEST_SEED` sets it, so that a run can be
-//! repeated as far as processes can be.
+//! The seed is fixed. `make campaign NAME=kills` sets random ones with `HYPERVERGE_TEST_SEED`.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::demo::target::Switch;
@@ -11,8 +10,8 @@ use hyperverge_cli::wait::{Seen, until};
 use hyperverge_e2e::database::{Database, IncidentRow};
 use hyperverge_e2e::receiver::{Email, Webhook};
 use hyperverge_e2e::{Bed, Setup, account, say};
-use rand::rngs::{StdRng, SysRng};
-use rand::{RngExt, SeedableRng, TryRng};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -84,7 +83,7 @@ async fn after_fifty_kills_nothing_acknowledged_is_missing_and_every_page_is_out
 fn seed() -> Result<u64> {
     let seed = match std::env::var("HYPERVERGE_TEST_SEED") {
         Ok(text) => text.parse()?,
-        Err(_) => SysRng.try_next_u64()?,
+        Err(_) => 1,
     };
     say(&format!("seed {seed}"));
     Ok(seed)

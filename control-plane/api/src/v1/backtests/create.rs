@@ -56,9 +56,11 @@ pub(super) async fn create(
     let group_wait = api.shared.settings().correlator.group_wait.as_millis();
     let group_wait_ms = i64::try_from(group_wait).unwrap_or(i64::MAX);
     let question = Question { proposed, present, from, until, group_wait_ms };
+    let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
+        return Err(Problem::unavailable("too many backtests are running; try again"));
+    };
     let answer = backtest(tx, organisation, monitor_id, question.clone()).await;
     let report = answer.map_err(|error| match error {
-        BacktestError::Busy => Problem::unavailable("too many backtests are running; try again"),
         BacktestError::TooMany => {
             let most = limits::BACKTEST_RESULTS;
             Problem::field("from", format!("must leave at most {most} results until to"))

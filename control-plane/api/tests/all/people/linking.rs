@@ -1,61 +1,12 @@
 //! Which account a person of the provider gets.
 
-use super::provider::{Company, OWNER, person};
-use super::{mail_server, sign_in, subject_of, turn_on_second_factor};
+use crate::support::people::sign_in;
+use crate::support::provider::{Company, OWNER, person};
 use http::Method;
 use hyperverge_control_core::people::Role;
 use hyperverge_test_fixtures::app::{App, PASSWORD};
 use hyperverge_test_servers::back_ends::on_both;
-use serde_json::{Value, json};
-
-fn stranger(email: &str, verified: Value) -> Value {
-    json!({ "sub": "stranger", "email": email, "email_verified": verified, "groups": ["dev"] })
-}
-
-#[tokio::test]
-async fn address_reaches_no_owner_no_second_factor_and_no_other_organisation() {
-    let company = Company::new(App::new().await).await;
-    let app = &company.app;
-    let (_, guarded) = app.person(company.organisation, Role::Admin).await;
-    turn_on_second_factor(app, &guarded).await;
-    let (elsewhere, _) = app.organisation().await;
-    let (_, foreign) = app.person(elsewhere, Role::Admin).await;
-    company.sign_in(person("ann", &["ops"])).await.unwrap();
-    company.execute("UPDATE users SET link_until = 9000000000000").await;
-    for (email, verified) in [
-        (OWNER, Value::Null),
-        (&guarded, json!(true)),
-        (&foreign, json!(true)),
-        ("ann@example.com", json!(true)),
-    ] {
-        let refused = company.sign_in(stranger(email, verified)).await;
-        assert!(refused.is_err(), "{email}");
-    }
-    let log = company.audit_log().await;
-    assert_eq!(log.iter().filter(|line| line.contains("was refused")).count(), 4, "{log:?}");
-}
-
-#[tokio::test]
-async fn older_account_links_once_with_a_mail_and_the_role_of_the_provider() {
-    let company = Company::new(App::new().await).await;
-    let mut mails = mail_server(&company.app).await;
-    let (_, email) = company.app.person(company.organisation, Role::Admin).await;
-    let why = company.sign_in(stranger(&email, Value::Null)).await.unwrap_err();
-    assert!(why.ends_with("to the subject stranger"), "{why}");
-    company.execute("UPDATE users SET link_until = 9000000000000").await;
-    assert_eq!(company.member(&email).await["standing"], "unconfirmed");
-    let session = company.sign_in(stranger(&email, Value::Null)).await.unwrap();
-    assert_eq!(company.role(&session).await, "editor");
-    assert!(subject_of(&mut mails).await.contains("is linked"));
-    let log = company.audit_log().await;
-    assert!(log.contains(&format!("{email} linked the sign-in provider to {email}")), "{log:?}");
-    assert!(log.contains(&format!("sign-in provider changed {email}")), "{log:?}");
-
-    let path = format!("{}/provider", company.path_of(&email).await);
-    company.app.call(Method::DELETE, &path, &company.owner, Value::Null).await.expect(204);
-    assert_eq!(company.role(&session).await, "");
-    company.sign_in(stranger(&email, Value::Null)).await.unwrap_err();
-}
+use serde_json::json;
 
 #[tokio::test]
 async fn person_and_admin_link_deliberately() {
@@ -122,21 +73,6 @@ async fn provider_serves_the_organisation_that_is_named() {
         sign_in(&company.app, OWNER, PASSWORD, "").await.expect(200);
     })
     .await;
-}
-
-#[tokio::test]
-async fn account_of_the_provider_gets_no_reset_link() {
-    let company = Company::new(App::new().await).await;
-    let mut mails = mail_server(&company.app).await;
-    company.sign_in(person("ann", &["ops"])).await.unwrap();
-    let (_, older) = company.app.person(company.organisation, Role::Editor).await;
-    company.execute("UPDATE users SET link_until = 1 WHERE role = 'editor'").await;
-    for email in ["ann@example.com", &older] {
-        company.app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(202);
-        let text = mails.next().await.text;
-        assert!(text.contains("Single sign-on") && !text.contains("hvl_"), "{text}");
-    }
-    sign_in(&company.app, "ann@example.com", "", "").await.expect(401);
 }
 
 #[tokio::test]

@@ -1,15 +1,13 @@
 //! What real providers send, and what the daily check makes of their answers.
 
-use super::provider::{Company, OWNER, person};
-use super::{mail_server, subject_of};
+use crate::support::provider::{ANN, with_ann};
+use crate::support::provider::{Company, OWNER, person};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::Method;
 use hyperverge_control_base::clock;
 use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};
-
-const ANN: &str = "ann@example.com";
 
 #[tokio::test]
 async fn claims_of_each_provider_give_a_role_or_a_clear_refusal() {
@@ -87,15 +85,6 @@ async fn role_by_hand_stays_without_groups() {
     assert_eq!(company.role(&session).await, "admin");
 }
 
-/// Ann has signed in with a refresh token, and has an API token.
-async fn with_ann() -> (Company, String) {
-    let company = Company::new(App::new().await).await;
-    company.script().refresh_token = Some("first".into());
-    let session = company.sign_in(person("ann", &["ops"])).await.unwrap();
-    let token = company.api_token(&session, "admin").await;
-    (company, token)
-}
-
 #[tokio::test]
 async fn failing_provider_revokes_nothing() {
     let (company, token) = with_ann().await;
@@ -120,22 +109,6 @@ async fn failing_provider_revokes_nothing() {
     company.next_day().await;
     assert_eq!(company.member(ANN).await["standing"], "confirmed");
     assert_eq!(company.script().refreshes, 5);
-}
-
-#[tokio::test]
-async fn refused_refresh_pauses_tokens_until_a_sign_in() {
-    let (company, token) = with_ann().await;
-    let mut mails = mail_server(&company.app).await;
-    let zitadel = json!({ "error": "invalid_request", "error_description": "Errors.OIDCSession.RefreshTokenInvalid" });
-    for failure in [(403, json!({ "error": "invalid_grant" })), (400, zitadel)] {
-        company.script().failure = Some(failure);
-        company.next_day().await;
-        assert_eq!(company.role(&token).await, "");
-        assert_eq!(company.member(ANN).await["standing"], "suspended");
-        assert_eq!(subject_of(&mut mails).await, "Sign in to HyperVerge again");
-        company.sign_in(person("ann", &["ops"])).await.unwrap();
-        assert_eq!(company.role(&token).await, "admin");
-    }
 }
 
 #[tokio::test]

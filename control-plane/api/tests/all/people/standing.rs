@@ -1,7 +1,7 @@
 //! Each kind of credential against each change of a person's standing.
 
-use super::provider::{Company, person};
-use super::{NEXT, token_of};
+use crate::support::people::{NEXT, token_of};
+use crate::support::provider::{Company, person};
 use http::Method;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::people::Role;

@@ -3,10 +3,11 @@
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::Site;
-use hyperverge_control_base::clock;
 use hyperverge_protocol::limits::FRAME_BYTES;
 use hyperverge_protocol::wire::{Heartbeat, RefusalCode, agent_frame, control_frame::Body};
 use rand::RngExt;
+use rand::SeedableRng;
+use rand::rngs::StdRng;
 
 #[tokio::test]
 async fn a_frame_over_the_limit_is_refused_before_it_is_read() {
@@ -65,7 +66,7 @@ async fn random_bytes_end_a_connection_and_nothing_else() {
     let site = Site::start().await;
     let agent = site.enrolled_agent("eu-west").await;
     let (mut bystander, _) = site.enrolled_agent("us-east").await.session().await;
-    let mut rng = clock::rng();
+    let mut rng = StdRng::seed_from_u64(1);
     for round in 0..60 {
         let mut noise: Vec<u8> = (0..rng.random_range(1..600)).map(|_| rng.random()).collect();
         if round % 2 == 0 {

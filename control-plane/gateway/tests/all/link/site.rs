@@ -11,6 +11,7 @@ use hyperverge_control_store::tokens::{self, NewToken};
 use hyperverge_control_store::{Store, organisations, params, regions};
 use hyperverge_protocol::token::secret_hash;
 use hyperverge_protocol::wire::{BatchAcknowledged, ResultBatch, agent_frame, control_frame::Body};
+use hyperverge_test_servers::back_ends::sqlite_store;
 use prost::Message;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -42,8 +43,7 @@ impl Site {
     /// On SQLite.
     pub(crate) async fn with_submit(submit: Submit) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let url = format!("sqlite://{}", dir.path().join("cp.db").display());
-        let store = Store::open(&url).await.unwrap();
+        let store = sqlite_store(dir.path()).await;
         let mut site = Self::over(store, submit).await;
         site._dir = Some(dir);
         site

@@ -1,7 +1,7 @@
 //! What holds for every channel: order, crashes, shutdowns, and that nobody
 //! waits for somebody else's receiver.
 
-use crate::notify::stage::{QUICK, Stage, opened, resolved, wait_for, widened};
+use crate::support::stage::{QUICK, Stage, opened, resolved, wait_for, widened};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::routing::post;

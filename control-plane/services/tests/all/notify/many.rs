@@ -3,7 +3,7 @@
 //! `make test` takes a few; `make campaign NAME=notifications` as many as `HYPERVERGE_TEST_INCIDENTS` says.
 
 use crate::notify::providers::{Provider, providers};
-use crate::notify::stage::{QUICK, Stage, notice, wait_for};
+use crate::support::stage::{QUICK, Stage, notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{ChannelKind, Notice, NoticeKind};
 use hyperverge_control_store::deliveries::{self, NewDelivery};

@@ -1,6 +1,6 @@
 //! Chats, push messages and pagers, each against a receiver that answers as its provider does.
 
-use crate::notify::stage::{QUICK, Stage, notice, opened};
+use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,

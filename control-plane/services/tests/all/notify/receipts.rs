@@ -1,6 +1,6 @@
 //! Providers that accept a request although nobody gets the message.
 
-use crate::notify::stage::{QUICK, Stage, opened, resolved, widened};
+use crate::support::stage::{QUICK, Stage, opened, resolved, widened};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, DeliveryState, Notice};
 use hyperverge_control_store::{params, pulse};

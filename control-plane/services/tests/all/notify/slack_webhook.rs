@@ -1,6 +1,6 @@
 //! The `slack_webhook` channel against a receiver that answers as Slack does.
 
-use crate::notify::stage::{QUICK, Stage, notice, opened};
+use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind};
 use hyperverge_control_services::notify::send_test;

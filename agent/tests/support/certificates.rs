@@ -1,0 +1,109 @@
+//! A certificate authority and TLS server configurations for tests.
+
+use rcgen::{
+    BasicConstraints, Certificate, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair,
+    SignatureAlgorithm,
+};
+use rustls::ServerConfig;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use std::sync::Arc;
+use tokio_rustls::TlsAcceptor;
+
+pub(crate) const ALGORITHM: &SignatureAlgorithm = &rcgen::PKCS_ECDSA_P256_SHA256;
+
+/// A certificate authority of a test's own.
+pub(crate) struct Authority(CertifiedIssuer<'static, KeyPair>);
+
+impl Authority {
+    pub(crate) fn new() -> Self {
+        Self::named("Test Authority")
+    }
+
+    pub(crate) fn named(name: &str) -> Self {
+        let mut params = CertificateParams::new(Vec::new()).expect("parameters");
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.distinguished_name.push(DnType::CommonName, name);
+        let key = KeyPair::generate_for(ALGORITHM).expect("a key");
+        Self(CertifiedIssuer::self_signed(params, key).expect("a certificate"))
+    }
+
+    pub(crate) fn pem(&self) -> Vec<u8> {
+        self.0.pem().into_bytes()
+    }
+
+    /// Of a server with a good certificate for `names`, inside QUIC.
+    pub(crate) fn quic_config(&self, names: &[&str]) -> ServerConfig {
+        let (certificate, key) = self.issued(params(names));
+        quic_config(certificate, &key)
+    }
+
+    /// Serves a good certificate for `names`.
+    pub(crate) fn acceptor(&self, names: &[&str]) -> TlsAcceptor {
+        self.acceptor_of(params(names))
+    }
+
+    pub(crate) fn acceptor_of(&self, params: CertificateParams) -> TlsAcceptor {
+        let (certificate, key) = self.issue(params);
+        acceptor(vec![certificate.der().clone()], &key)
+    }
+
+    pub(crate) fn issue(&self, params: CertificateParams) -> (Certificate, KeyPair) {
+        let key = KeyPair::generate_for(ALGORITHM).expect("a key");
+        (params.signed_by(&key, &self.0).expect("a certificate"), key)
+    }
+
+    pub(crate) fn issued(&self, params: CertificateParams) -> (CertificateDer<'static>, KeyPair) {
+        let (certificate, key) = self.issue(params);
+        (certificate.der().clone(), key)
+    }
+
+    pub(crate) fn der(&self) -> CertificateDer<'static> {
+        self.0.der().clone()
+    }
+}
+
+pub(crate) fn params(names: &[&str]) -> CertificateParams {
+    let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
+    let mut params = CertificateParams::new(names).expect("parameters");
+    params.distinguished_name.push(DnType::CommonName, "Test Leaf");
+    params
+}
+
+/// Also the certificate in PEM form.
+pub(crate) fn self_signed(mut params: CertificateParams, is_ca: bool) -> (TlsAcceptor, String) {
+    if is_ca {
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    }
+    let key = KeyPair::generate_for(ALGORITHM).expect("a key");
+    let certificate = params.self_signed(&key).expect("a certificate");
+    (acceptor(vec![certificate.der().clone()], &key), certificate.pem())
+}
+
+pub(crate) fn self_signed_der(params: CertificateParams) -> (CertificateDer<'static>, KeyPair) {
+    let key = KeyPair::generate_for(ALGORITHM).expect("a key");
+    (params.self_signed(&key).expect("a certificate").der().clone(), key)
+}
+
+/// Of a server that shows `certificate` inside QUIC.
+pub(crate) fn quic_config(certificate: CertificateDer<'static>, key: &KeyPair) -> ServerConfig {
+    let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    ServerConfig::builder_with_provider(provider)
+        .with_protocol_versions(&[&rustls::version::TLS13])
+        .expect("versions")
+        .with_no_client_auth()
+        .with_single_cert(vec![certificate], key)
+        .expect("a server")
+}
+
+pub(crate) fn acceptor(chain: Vec<CertificateDer<'static>>, key: &KeyPair) -> TlsAcceptor {
+    let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let config = ServerConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .expect("versions")
+        .with_no_client_auth()
+        .with_single_cert(chain, key)
+        .expect("a server");
+    TlsAcceptor::from(Arc::new(config))
+}

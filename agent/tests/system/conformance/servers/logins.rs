@@ -1,0 +1,305 @@
+//! Servers that want a login: postfix, dovecot, OpenSSH, PostgreSQL, MariaDB and Redis, as Debian has them.
+//!
+//! They run as the caller. Only postfix needs root, and PostgreSQL refuses it.
+
+use super::{Authority, Daemon, reserved_port};
+use crate::conformance::http_site::NAME;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::Command;
+use tempfile::TempDir;
+
+pub(crate) const USER: &str = "monitor";
+pub(crate) const PASSWORD: &str = "s3cret-pass";
+
+fn at(port: u16) -> SocketAddr {
+    SocketAddr::from(([127, 0, 0, 1], port))
+}
+
+fn is_root() -> bool {
+    rustix::process::geteuid().is_root()
+}
+
+/// The name of the caller (`-un`) or of the caller's group (`-gn`).
+fn caller(option: &str) -> String {
+    run(Command::new("id").arg(option))
+}
+
+/// A folder with a certificate, which servers without rights can enter.
+fn folder(authority: &Authority) -> TempDir {
+    let dir = tempfile::tempdir().expect("a folder");
+    authority.issue_into(dir.path(), &[NAME]);
+    run(Command::new("chmod").arg("755").arg(dir.path()));
+    dir
+}
+
+/// Runs a command that must succeed, and returns its output.
+fn run(command: &mut Command) -> String {
+    let output = command.output().unwrap_or_else(|error| {
+        panic!("{command:?} cannot be started ({error}); run scripts/set-up servers")
+    });
+    let says = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}: {says}");
+    String::from_utf8_lossy(&output.stdout).trim().to_owned()
+}
+
+/// Dovecot: its ports for IMAP, for IMAP over TLS, and for others that ask who may log in.
+pub(crate) fn dovecot(authority: &Authority) -> (Daemon, [u16; 3]) {
+    let (dir, ports) = (folder(authority), [reserved_port(), reserved_port(), reserved_port()]);
+    let root = dir.path().display().to_string();
+    let home = dir.path().join("home");
+    std::fs::create_dir(&home).expect("a home");
+    run(Command::new("chmod").arg("777").arg(&home));
+    let [plain, tls, auth] = ports;
+    let (user, group) = match is_root() {
+        true => ("nobody".to_owned(), "nogroup".to_owned()),
+        false => (caller("-un"), caller("-gn")),
+    };
+    let versioned = versioned_dovecot_settings(&root, &user, &group);
+    let config = format!(
+        "{versioned}\
+        default_login_user = {user}\ndefault_internal_user = {user}\ndefault_internal_group = {group}\n\
+        base_dir = {root}/run\nstate_dir = {root}/run\nprotocols = imap\nlisten = 127.0.0.1\n\
+        log_path = /dev/stderr\nssl = yes\nauth_mechanisms = plain login\nfirst_valid_uid = 1\n\
+        auth_failure_delay = 0\n\
+        service imap-login {{\n chroot =\n inet_listener imap {{\n  port = {plain}\n }}\n \
+        inet_listener imaps {{\n  port = {tls}\n  ssl = yes\n }}\n}}\n\
+        service anvil {{\n chroot =\n unix_listener anvil-auth-penalty {{\n  mode = 0\n }}\n}}\n\
+        service auth {{\n inet_listener sasl {{\n  port = {auth}\n }}\n}}\n"
+    );
+    std::fs::write(dir.path().join("dovecot.conf"), config).expect("a configuration");
+    let args = ["-F", "-c", &format!("{root}/dovecot.conf")];
+    (Daemon::start("dovecot", &args, dir, &ports.map(at)), ports)
+}
+
+/// The settings that differ between Dovecot 2.3 and 2.4. They must come first in the file, because
+/// 2.4 rejects a configuration that doesn't start with `dovecot_config_version`.
+fn versioned_dovecot_settings(root: &str, user: &str, group: &str) -> String {
+    let version = run(Command::new("dovecot").arg("--version"));
+    if version.starts_with("2.3.") {
+        format!(
+            "ssl_cert = <{root}/cert.pem\nssl_key = <{root}/key.pem\nmail_location = maildir:~/mail\n\
+            passdb {{\n driver = static\n args = password={PASSWORD}\n}}\n\
+            userdb {{\n driver = static\n args = uid={user} gid={group} home={root}/home\n}}\n"
+        )
+    } else {
+        format!(
+            "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0\n\
+            ssl_server_cert_file = {root}/cert.pem\nssl_server_key_file = {root}/key.pem\n\
+            mail_driver = maildir\nmail_path = ~/mail\n\
+            passdb static {{\n password = {PASSWORD}\n}}\n\
+            userdb static {{\n fields {{\n  uid = {user}\n  gid = {group}\n  home = {root}/home\n }}\n}}\n"
+        )
+    }
+}
+
+/// Postfix, which asks dovecot at the port `auth`. It ends when this is dropped.
+pub(crate) struct Postfix {
+    pub(crate) port: u16,
+    config: String,
+    _daemon: Daemon,
+}
+
+impl Postfix {
+    pub(crate) fn start(authority: &Authority, auth: u16) -> Self {
+        let (dir, port) = (folder(authority), reserved_port());
+        let root = dir.path().display().to_string();
+        for name in ["etc", "spool", "lib"] {
+            std::fs::create_dir(dir.path().join(name)).expect("a folder");
+        }
+        run(Command::new("chown").arg("postfix").arg(dir.path().join("lib")));
+        let main = format!(
+            "compatibility_level = 3.6\nqueue_directory = {root}/spool\ndata_directory = {root}/lib\n\
+            myhostname = {NAME}\ninet_interfaces = 127.0.0.1\ninet_protocols = ipv4\n\
+            maillog_file = {root}/mail.log\nmaillog_file_prefixes = {root}\n\
+            smtpd_tls_cert_file = {root}/cert.pem\nsmtpd_tls_key_file = {root}/key.pem\n\
+            smtpd_tls_security_level = may\nsmtpd_tls_auth_only = yes\nsmtpd_sasl_auth_enable = yes\n\
+            smtpd_sasl_type = dovecot\nsmtpd_sasl_path = inet:127.0.0.1:{auth}\nalias_maps =\n\
+            smtpd_error_sleep_time = 0\n"
+        );
+        let master = format!(
+            "127.0.0.1:{port} inet n - n - - smtpd\npostlog unix-dgram n - n - 1 postlogd\n\
+            anvil unix - - n - 1 anvil\nrewrite unix - - n - - trivial-rewrite\n\
+            tlsmgr unix - - n 1000? 1 tlsmgr\nproxymap unix - - n - - proxymap\n"
+        );
+        std::fs::write(dir.path().join("etc/main.cf"), main).expect("a configuration");
+        std::fs::write(dir.path().join("etc/master.cf"), master).expect("a configuration");
+        let config = format!("{root}/etc");
+        let args = ["-c", &config, "start-fg"];
+        let daemon = Daemon::start("postfix", &args, dir, &[at(port)]);
+        Self { port, config, _daemon: daemon }
+    }
+}
+
+impl Drop for Postfix {
+    fn drop(&mut self) {
+        // It is a family of processes, of which the daemon is only the eldest.
+        drop(Command::new("/usr/sbin/postfix").args(["-c", &self.config, "stop"]).output());
+    }
+}
+
+/// OpenSSH with one key exchange, and the fingerprints of its keys. `kinds` follow `ssh-keygen -t`.
+pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>) {
+    let (dir, port) = (tempfile::tempdir().expect("a folder"), reserved_port());
+    let mut options = vec![
+        format!("ListenAddress=127.0.0.1:{port}"),
+        format!("KexAlgorithms={exchange}"),
+        "PidFile=none".to_owned(),
+    ];
+    let mut fingerprints = Vec::new();
+    for kind in kinds {
+        let key = dir.path().join(fingerprints.len().to_string());
+        run(Command::new("ssh-keygen")
+            .args(["-q", "-N", "", "-t"])
+            .args(kind.split(' '))
+            .arg("-f")
+            .arg(&key));
+        let shown = run(Command::new("ssh-keygen").arg("-lf").arg(&key));
+        fingerprints.push(shown.split_whitespace().nth(1).expect("a fingerprint").to_owned());
+        options.push(format!("HostKey={}", key.display()));
+    }
+    if is_root() {
+        std::fs::create_dir_all("/run/sshd").expect("where it gives up its rights");
+    }
+    let mut args = vec!["-D", "-e", "-f", "/dev/null"];
+    args.extend(options.iter().flat_map(|option| ["-o", option]));
+    (Daemon::start("/usr/sbin/sshd", &args, dir, &[at(port)]), port, fingerprints)
+}
+
+/// MariaDB with a user who may read the database `shop`.
+pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
+    let (dir, port) = (folder(authority), reserved_port());
+    let root = dir.path().display().to_string();
+    let user = caller("-un");
+    run(Command::new("mariadb-install-db").args([
+        "--no-defaults",
+        "--auth-root-authentication-method=normal",
+        "--skip-test-db",
+        &format!("--user={user}"),
+        &format!("--datadir={root}/data"),
+    ]));
+    let first = format!(
+        "CREATE DATABASE shop;\nCREATE USER {USER}@'%' IDENTIFIED BY '{PASSWORD}';\n\
+        GRANT SELECT ON shop.* TO {USER}@'%';\n"
+    );
+    std::fs::write(dir.path().join("first.sql"), first).expect("its first statements");
+    let options = [
+        format!("--datadir={root}/data"),
+        format!("--port={port}"),
+        format!("--socket={root}/socket"),
+        format!("--init-file={root}/first.sql"),
+        format!("--ssl-cert={root}/cert.pem"),
+        format!("--ssl-key={root}/key.pem"),
+        format!("--user={user}"),
+    ];
+    let mut args = vec![
+        "--no-defaults",
+        "--bind-address=127.0.0.1",
+        "--max-connect-errors=20",
+        "--skip-name-resolve",
+    ];
+    args.extend(options.iter().map(String::as_str));
+    (Daemon::start("mariadbd", &args, dir, &[at(port)]), port)
+}
+
+/// Redis: its ports in the clear and over TLS.
+pub(crate) fn redis(authority: &Authority) -> (Daemon, [u16; 2]) {
+    let (dir, ports) = (folder(authority), [reserved_port(), reserved_port()]);
+    let [plain, tls] = ports.map(|port| port.to_string());
+    let args = [
+        "--bind",
+        "127.0.0.1",
+        "--port",
+        &plain,
+        "--tls-port",
+        &tls,
+        "--tls-cert-file",
+        "cert.pem",
+        "--tls-key-file",
+        "key.pem",
+        "--tls-auth-clients",
+        "no",
+        "--requirepass",
+        PASSWORD,
+        "--save",
+        "",
+    ];
+    (Daemon::start("redis-server", &args, dir, &ports.map(at)), ports)
+}
+
+/// PostgreSQL with TLS, and the users [`USER`], `md5`, `plain` and `unicode`. It does not run as root.
+pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
+    let (dir, port) = (folder(authority), reserved_port());
+    let find = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
+    let programs = PathBuf::from(run(Command::new(find).arg("--find")));
+    let data = dir.path().join("data");
+    std::fs::write(dir.path().join("password"), PASSWORD).expect("a password");
+    let mut ids = Vec::new();
+    if is_root() {
+        run(Command::new("chown").arg("-R").arg("postgres").arg(dir.path()));
+        ids.extend(["--reuid=postgres", "--regid=postgres", "--clear-groups"].map(str::to_owned));
+    }
+    run(Command::new("chmod").arg("600").arg(dir.path().join("key.pem")));
+    let initdb = programs.join("initdb").display().to_string();
+    let as_owner = |program: &str| [&ids[..], &[program.to_owned()]].concat();
+    let options = [
+        "--username=monitor",
+        "--pwfile=password",
+        "--encoding=UTF8",
+        "--locale=C",
+        "--auth=scram-sha-256",
+        "--no-sync",
+    ];
+    run(Command::new("setpriv")
+        .args(as_owner(&initdb))
+        .args(options)
+        .arg(format!("--pgdata={}", data.display()))
+        .current_dir(dir.path()));
+    let root = dir.path().display().to_string();
+    let rules =
+        "host all md5 all md5\nhost all plain all password\nhost all all all scram-sha-256\n";
+    std::fs::write(data.join("pg_hba.conf"), rules).expect("its rules");
+    let users = format!(
+        "CREATE USER unicode PASSWORD 'pä²ss'\nSET password_encryption = md5\n\
+        CREATE USER md5 PASSWORD '{PASSWORD}'\nCREATE USER plain PASSWORD '{PASSWORD}'\n"
+    );
+    std::fs::write(dir.path().join("users.sql"), users).expect("its users");
+    let users = std::fs::File::open(dir.path().join("users.sql")).expect("its users");
+    let mut args = as_owner(&programs.join("postgres").display().to_string());
+    run(Command::new("setpriv")
+        .args(&args)
+        .args(["--single", "-D"])
+        .arg(&data)
+        .arg("postgres")
+        .stdin(users)
+        .current_dir(dir.path()));
+    args.extend(["-D".to_owned(), data.display().to_string(), "-p".to_owned(), port.to_string()]);
+    args.extend(["-k".to_owned(), root.clone()]);
+    for setting in [
+        "listen_addresses=127.0.0.1".to_owned(),
+        "fsync=off".to_owned(),
+        "ssl=on".to_owned(),
+        format!("ssl_cert_file={root}/cert.pem"),
+        format!("ssl_key_file={root}/key.pem"),
+    ] {
+        args.extend(["-c".to_owned(), setting]);
+    }
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    (Daemon::start("setpriv", &args, dir, &[at(port)]), port)
+}
+
+/// Something that takes connections, says `words` and then nothing.
+pub(crate) fn odd(words: &'static [u8]) -> u16 {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let port = listener.local_addr().expect("its address").port();
+    listener.set_nonblocking(true).expect("for the runtime");
+    let listener = tokio::net::TcpListener::from_std(listener).expect("within a runtime");
+    tokio::spawn(async move {
+        let mut kept = Vec::new();
+        while let Ok((mut stream, _)) = listener.accept().await {
+            tokio::io::AsyncWriteExt::write_all(&mut stream, words).await.ok();
+            kept.push(stream);
+        }
+    });
+    port
+}

@@ -1,0 +1,20 @@
+//! Helpers for tests of logins and invitations.
+
+use hyperverge_test_fixtures::app::{Answer, App};
+use serde_json::{Value, json};
+
+pub(crate) const NEXT: &str = "another long pass phrase";
+
+pub(crate) async fn sign_in(app: &App, email: &str, password: &str, code: &str) -> Answer {
+    let body = json!({ "email": email, "password": password, "code": code });
+    app.post("/auth/login", "", body).await
+}
+
+/// The part of a link behind its `#`.
+pub(crate) fn token_of(link: &Value) -> String {
+    link.as_str().unwrap().split_once('#').unwrap().1.to_owned()
+}
+
+pub(crate) fn stranger(email: &str, verified: Value) -> Value {
+    json!({ "sub": "stranger", "email": email, "email_verified": verified, "groups": ["dev"] })
+}

@@ -1,0 +1,126 @@
+//! The `alertmanager` channel against the real program.
+
+use crate::support::stage::{QUICK, Stage, notice, wait_for};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::notification::{
+    ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
+};
+use hyperverge_control_services::notify::remind;
+use hyperverge_control_store::{deliveries, organisations, params};
+use hyperverge_ports::ReservedPort;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::process::{Child, Command};
+use uuid::Uuid;
+
+const CONFIG: &str = "route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n";
+
+/// A running Alertmanager that remembers nothing.
+struct Alertmanager {
+    port: ReservedPort,
+    _dir: TempDir,
+    process: Child,
+}
+
+impl Alertmanager {
+    async fn new() -> Self {
+        Self::start(ReservedPort::reserve().unwrap()).await
+    }
+
+    async fn start(port: ReservedPort) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let config = dir.path().join("alertmanager.yml");
+        std::fs::write(&config, CONFIG).unwrap();
+        let process = Command::new("prometheus-alertmanager")
+            .arg(format!("--config.file={}", config.display()))
+            .arg(format!("--storage.path={}", dir.path().join("data").display()))
+            .arg(format!("--web.listen-address={}", port.address()))
+            .args(["--cluster.listen-address=", "--log.level=error"])
+            .kill_on_drop(true)
+            .spawn()
+            .expect("`scripts/set-up alertmanager` installs it");
+        let started = Self { port, _dir: dir, process };
+        wait_for(async || started.alerts().await).await;
+        started
+    }
+
+    /// Every alert that is active; `None` while it does not answer.
+    async fn alerts(&self) -> Option<Vec<Value>> {
+        let mut stream = TcpStream::connect(self.port.address()).await.ok()?;
+        stream.write_all(b"GET /api/v2/alerts HTTP/1.0\r\n\r\n").await.ok()?;
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.ok()?;
+        serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()
+    }
+
+    /// Waits until there is one alert that is as wanted.
+    async fn until_one(&self, wanted: impl Fn(&Value) -> bool) -> Value {
+        wait_for(async || {
+            let alerts = self.alerts().await?;
+            (alerts.len() == 1 && wanted(&alerts[0])).then(|| alerts[0].clone())
+        })
+        .await
+    }
+}
+
+/// Reminders are about incidents that are stored.
+async fn store_incident(stage: &Stage, id: Uuid) {
+    const SQL: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
+            state, verdict, scope, severity, summary, regions, started_at, opened_at, last_event, paged)
+        VALUES ($1, $2, 'monitor', '1', 'checkout-api', 'open', 'down', 'global', 'critical', 'x', '[]', 1, 1, 1, TRUE)";
+    let mut tx = stage.shared.store.begin().await.unwrap();
+    organisations::insert(&mut tx, stage.organisation, "acme", 1).await.unwrap();
+    tx.execute(SQL, params![stage.organisation, id]).await.unwrap();
+    tx.commit().await.unwrap();
+}
+
+#[tokio::test]
+async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
+    let stage = Stage::new().await;
+    let running = stage.run(QUICK);
+    let alertmanager = Alertmanager::new().await;
+    let url = format!("http://{}", alertmanager.port.address());
+    let config = ChannelConfig::read(ChannelKind::Alertmanager, json!({ "url": url })).unwrap();
+    let channel = stage.configured(config).await;
+    let incident = clock::new_id();
+    store_incident(&stage, incident).await;
+    let tell = async |number, kind, severity: &str| {
+        let mut notice = notice(incident, number, kind);
+        notice.severity = severity.into();
+        notice.labels = [("team".to_owned(), "payments".to_owned())].into();
+        let id = stage.tell_one(channel, &notice).await;
+        stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+    };
+    tell(1, NoticeKind::Opened, "warning").await;
+    let alert = alertmanager.until_one(|_| true).await;
+    assert_eq!(alert["labels"]["monitor"], "checkout-api");
+    assert_eq!(alert["labels"]["team"], "payments");
+    assert_eq!(alert["generatorURL"], "https://hv.example.com/incidents/7");
+
+    // A worse one is another alert for Alertmanager's routes, and the first one ends.
+    tell(2, NoticeKind::Widened, "critical").await;
+    alertmanager.until_one(|alert| alert["labels"]["severity"] == "critical").await;
+
+    // After a restart it has no alerts until we repeat them.
+    running.stop().await;
+    let mut before = alertmanager;
+    before.process.kill().await.unwrap();
+    let alertmanager = Alertmanager::start(before.port).await;
+    assert_eq!(alertmanager.alerts().await, Some(Vec::new()));
+    remind(&stage.shared).await.unwrap();
+    alertmanager.until_one(|alert| alert["labels"]["severity"] == "critical").await;
+
+    let mut tx = stage.shared.store.begin().await.unwrap();
+    tx.execute("UPDATE incidents SET state = 'resolved', resolved_at = 2", params![])
+        .await
+        .unwrap();
+    let repeated = deliveries::references(&mut tx, stage.organisation, channel, 0).await.unwrap();
+    assert!(repeated.is_empty(), "a repetition could overtake the end");
+    tx.commit().await.unwrap();
+
+    let _running = stage.run(QUICK);
+    tell(3, NoticeKind::Resolved, "critical").await;
+    wait_for(async || alertmanager.alerts().await.filter(Vec::is_empty)).await;
+}

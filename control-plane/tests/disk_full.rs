@@ -1,0 +1,43 @@
+//! SQLite recovers from a full disk.
+//!
+//! This test has its own binary because it limits the file size for the whole process.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use hyperverge_control_base::clock;
+use hyperverge_control_store::{Store, StoreError, leases};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use sqlx::Connection;
+use tokio::signal::unix::{SignalKind, signal};
+use uuid::Uuid;
+
+/// One write, as every task does it.
+async fn write(store: &Store) -> Result<(), StoreError> {
+    let mut tx = store.begin().await?;
+    leases::acquire(&mut tx, Uuid::nil(), "test", clock::new_id(), 0).await?;
+    tx.commit().await
+}
+
+/// As large as a file of this process may be, bytes.
+fn limit_files(bytes: Option<u64>) {
+    let maximum = getrlimit(Resource::Fsize).maximum;
+    setrlimit(Resource::Fsize, Rlimit { current: bytes, maximum }).unwrap();
+}
+
+#[tokio::test]
+async fn sqlite_writes_again_once_its_disk_has_room() {
+    // Without a handler, the first write past the limit would end the process.
+    let _limit_reached = signal(SignalKind::from_raw(libc::SIGXFSZ)).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let store = Store::open(&format!("sqlite://{}/a.db", dir.path().display())).await.unwrap();
+    write(&store).await.unwrap();
+
+    limit_files(Some(1));
+    for _ in 0..3 {
+        let refused = write(&store).await.unwrap_err();
+        assert!(refused.is_unavailable(), "{refused:?}");
+    }
+    limit_files(None);
+    write(&store).await.unwrap();
+    store.close().await;
+}

@@ -1,0 +1,129 @@
+//! A client of the running program: one request for each connection, with any headers.
+
+use crate::support::program::{Place, Program};
+use serde_json::{Value, json};
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+
+pub(crate) const PASSWORD: &str = "correct horse battery";
+
+/// A server and the headers that each request to it has.
+#[derive(Debug, Clone)]
+pub(crate) struct Client {
+    address: SocketAddr,
+    headers: Vec<(&'static str, String)>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Answer {
+    pub(crate) status: u16,
+    /// In lower case.
+    pub(crate) head: String,
+    pub(crate) body: String,
+}
+
+impl Client {
+    pub(crate) fn new(address: SocketAddr) -> Self {
+        let client = Self { address, headers: Vec::new() };
+        client.with("host", "test").with("content-type", "application/json")
+    }
+
+    /// Adds or replaces a header.
+    pub(crate) fn with(&self, name: &'static str, value: &str) -> Self {
+        let mut client = self.clone();
+        client.headers.retain(|(other, _)| *other != name);
+        client.headers.push((name, value.to_owned()));
+        client
+    }
+
+    pub(crate) fn with_token(&self, token: &str) -> Self {
+        self.with("authorization", &format!("Bearer {token}"))
+    }
+
+    /// The same client, for another server.
+    pub(crate) fn at(&self, address: SocketAddr) -> Self {
+        Self { address, ..self.clone() }
+    }
+
+    /// Sends the whole body before it reads the answer, as simple clients do.
+    pub(crate) fn send(&self, method: &str, path: &str, body: &[u8]) -> Answer {
+        let mut head = format!("{method} {path} HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
+        head.extend(self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")));
+        let mut stream = TcpStream::connect(self.address).unwrap();
+        stream.write_all(format!("{head}\r\n").as_bytes()).unwrap();
+        stream.write_all(body).unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).unwrap();
+        let (head, body) = answer.split_once("\r\n\r\n").expect("an answer");
+        let status = head.split(' ').nth(1).unwrap().parse().unwrap();
+        Answer { status, head: head.to_lowercase(), body: body.to_owned() }
+    }
+
+    pub(crate) fn get(&self, path: &str) -> Answer {
+        self.send("GET", path, b"")
+    }
+
+    pub(crate) fn post(&self, path: &str, body: &Value) -> Answer {
+        self.send("POST", path, body.to_string().as_bytes())
+    }
+
+    pub(crate) fn sign_in(&self, email: &str) -> Self {
+        let tokens = self.post("/auth/login", &credentials(email)).json();
+        self.with_token(tokens["access_token"].as_str().unwrap())
+    }
+
+    /// Creates a heartbeat monitor, and returns the path at which its job reports.
+    pub(crate) fn new_job(&self) -> String {
+        let job = json!({ "name": "backup", "kind": "heartbeat", "target": "backup" });
+        let job = self.post("/monitors", &job).json();
+        let heartbeat = format!("/api/v1/monitors/{}/heartbeat", job["id"].as_str().unwrap());
+        let url: url::Url = self.get(&heartbeat).json()["url"].as_str().unwrap().parse().unwrap();
+        url.path().to_owned()
+    }
+}
+
+impl Answer {
+    /// The body of a successful answer.
+    #[track_caller]
+    pub(crate) fn json(&self) -> Value {
+        assert!((200..300).contains(&self.status), "{self:?}");
+        serde_json::from_str(&self.body).unwrap()
+    }
+}
+
+pub(crate) fn credentials(email: &str) -> Value {
+    json!({ "email": email, "password": PASSWORD })
+}
+
+/// A place whose control planes send mail only to a socket of the test.
+pub(crate) struct Site {
+    pub(crate) place: Place,
+    mail: TcpListener,
+}
+
+impl Site {
+    pub(crate) fn new() -> Self {
+        Self { place: Place::new(), mail: TcpListener::bind("127.0.0.1:0").unwrap() }
+    }
+
+    /// The command `serve` with these settings, each as `key=value`.
+    pub(crate) fn command(&self, settings: &[&str]) -> std::process::Command {
+        let mail = format!("mail.smtp_url=smtp://{}", self.mail.local_addr().unwrap());
+        let mut command = self.place.command(&["serve", "--set", &mail]);
+        command.args(settings.iter().flat_map(|setting| ["--set", setting]));
+        command
+    }
+
+    pub(crate) fn serve(&self, settings: &[&str]) -> Program {
+        Program::start(self.command(settings))
+    }
+
+    /// Creates an organisation, and signs its owner in.
+    pub(crate) fn organisation(&self, program: &Program, name: &str) -> Client {
+        let email = format!("owner@{name}.example");
+        let create = ["organisation", "create", "--name", name, "--owner-email", &email];
+        let created = self.place.run(&create, &[], PASSWORD);
+        assert_eq!(created.code, Some(0), "{created:?}");
+        program.client().sign_in(&email)
+    }
+}

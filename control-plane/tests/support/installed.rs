@@ -1,0 +1,62 @@
+//! Helpers for tests of backups and key rotation.
+
+use crate::support::program::{Output, Place};
+use hyperverge_control_base::keys::{self, Absent, Keys};
+use hyperverge_control_base::settings::{Secret, Settings};
+use hyperverge_control_plane::startup::known_keys;
+use hyperverge_control_store::{Store, params};
+use std::fs;
+
+pub(crate) const PASSPHRASE: (&str, &str) =
+    ("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse battery");
+
+impl Place {
+    /// A place where a control plane ran once.
+    pub(crate) fn installed() -> Self {
+        let place = Self::new();
+        drop(place.serve(&[]));
+        place
+    }
+
+    pub(crate) fn succeeds(&self, args: &[&str]) -> Output {
+        let output = self.run(args, &[PASSPHRASE], "");
+        assert_eq!(output.code, Some(0), "{args:?}: {output:?}");
+        output
+    }
+
+    /// What a command that has to fail says.
+    pub(crate) fn refuses(&self, args: &[&str], environment: &[(&str, &str)]) -> String {
+        let output = self.run(args, environment, "");
+        assert_eq!(output.code, Some(1), "{args:?}: {output:?}");
+        output.stderr
+    }
+
+    pub(crate) fn key(&self, name: &str) -> String {
+        fs::read_to_string(self.path().join("keys").join(name)).unwrap()
+    }
+
+    /// Makes the keys of an installation on this database, as a first start does.
+    pub(crate) async fn make_keys(&self, database: &str) -> (Settings, Keys) {
+        let mut settings = Settings::default();
+        settings.database.url = Secret::new(database);
+        settings.keys.dir = self.at("keys");
+        let store = Store::open(database).await.unwrap();
+        let keys = keys::open(&settings, true, Absent::Make).unwrap();
+        known_keys::require_known(&store, &keys).await.unwrap();
+        store.close().await;
+        (settings, keys)
+    }
+
+    pub(crate) fn url(&self) -> String {
+        format!("sqlite://{}", self.at("cp.db"))
+    }
+}
+
+pub(crate) async fn count(url: &str, sql: &'static str) -> i64 {
+    let store = Store::open(url).await.unwrap();
+    let mut tx = store.read().await.unwrap();
+    let count = tx.fetch_optional(sql, params![]).await.unwrap().unwrap().get("n").unwrap();
+    drop(tx);
+    store.close().await;
+    count
+}

@@ -1,0 +1,192 @@
+//! Runs the program in a scratch directory.
+
+use crate::support::client::Client;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+use std::process::{Child, ChildStderr, Command, Stdio};
+use tempfile::TempDir;
+
+const BINARY: &str = env!("CARGO_BIN_EXE_hyperverge-control-plane");
+
+/// A directory with a database and keys, and what was run there.
+pub(crate) struct Place {
+    pub(crate) dir: TempDir,
+}
+
+/// What a command that ended said.
+#[derive(Debug)]
+pub(crate) struct Output {
+    pub(crate) code: Option<i32>,
+    pub(crate) stdout: String,
+    pub(crate) stderr: String,
+}
+
+impl Place {
+    pub(crate) fn new() -> Self {
+        Self { dir: tempfile::tempdir().unwrap() }
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        self.dir.path()
+    }
+
+    /// Starts a command and does not wait for it.
+    pub(crate) fn start(&self, args: &[&str], environment: &[(&str, &str)]) -> Child {
+        let mut command = self.command(args);
+        command.envs(environment.iter().copied()).stdin(Stdio::null()).spawn().unwrap()
+    }
+
+    /// A file or folder in it, as text.
+    pub(crate) fn at(&self, name: &str) -> String {
+        self.path().join(name).display().to_string()
+    }
+
+    pub(crate) fn command(&self, args: &[&str]) -> Command {
+        let mut command = Command::new(BINARY);
+        let database = format!("sqlite://{}", self.path().join("cp.db").display());
+        command
+            .args(args)
+            .env_clear()
+            .env("HYPERVERGE_DATABASE__URL", database)
+            .env("HYPERVERGE_SERVER__LISTEN", "127.0.0.1:0")
+            .env("HYPERVERGE_LINK__LISTEN", "127.0.0.1:0")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
+        command
+    }
+
+    /// Runs a command to its end.
+    pub(crate) fn run(&self, args: &[&str], environment: &[(&str, &str)], input: &str) -> Output {
+        let mut child = self.command(args).envs(environment.iter().copied()).spawn().unwrap();
+        child.stdin.take().unwrap().write_all(input.as_bytes()).ok();
+        let output = child.wait_with_output().unwrap();
+        Output {
+            code: output.status.code(),
+            stdout: String::from_utf8(output.stdout).unwrap(),
+            stderr: String::from_utf8(output.stderr).unwrap(),
+        }
+    }
+
+    /// Starts `serve` and waits until it listens.
+    pub(crate) fn serve(&self, args: &[&str]) -> Program {
+        let mut all = vec!["serve"];
+        all.extend_from_slice(args);
+        Program::start(self.command(&all))
+    }
+}
+
+/// A running `serve`; killed when dropped.
+pub(crate) struct Program {
+    child: Child,
+    log: Option<BufReader<ChildStderr>>,
+    pub(crate) address: SocketAddr,
+}
+
+impl Program {
+    /// Runs a command that serves and waits until it listens.
+    pub(crate) fn start(command: Command) -> Self {
+        Self::spawn(command).listening()
+    }
+
+    /// Runs a command and does not wait.
+    pub(crate) fn spawn(mut command: Command) -> Self {
+        let mut child = command.spawn().unwrap();
+        let log = child.stderr.take().map(BufReader::new);
+        Self { child, log, address: (Ipv4Addr::LOCALHOST, 0).into() }
+    }
+
+    pub(crate) fn listening(mut self) -> Self {
+        let line = self.wait_for("listening");
+        self.address = line["address"].as_str().unwrap().parse().unwrap();
+        self
+    }
+
+    /// Whether it handles SIGHUP, which ends a process that does not.
+    pub(crate) fn handles_hangup(&self) -> bool {
+        u64::from_str_radix(&self.status("SigCgt:"), 16).unwrap() & 1 == 1
+    }
+
+    /// The most memory that it has used so far.
+    pub(crate) fn peak_memory_kib(&self) -> u64 {
+        self.status("VmHWM:").parse().unwrap()
+    }
+
+    /// A value that the kernel reports about the process.
+    fn status(&self, name: &str) -> String {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let value = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
+        value.split_whitespace().next().unwrap().to_owned()
+    }
+
+    /// Reads the log up to the line with this message.
+    pub(crate) fn wait_for(&mut self, message: &str) -> Value {
+        let log = self.log.as_mut().unwrap();
+        let mut seen = String::new();
+        loop {
+            let from = seen.len();
+            let read = log.read_line(&mut seen).unwrap();
+            assert!(read > 0, "it ended without `{message}`: {seen}");
+            let line: Value = serde_json::from_str(&seen[from..]).unwrap();
+            if line["message"] == message {
+                return line;
+            }
+        }
+    }
+
+    /// Closes the end of the pipe that its log is read from.
+    pub(crate) fn close_log(&mut self) {
+        self.log = None;
+    }
+
+    /// Waits for its end while nobody reads its log.
+    pub(crate) fn end_unread(mut self) -> Option<i32> {
+        self.child.wait().unwrap().code()
+    }
+
+    pub(crate) fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.child), signal).unwrap();
+    }
+
+    /// Waits for its end; exit code and the rest of its log.
+    pub(crate) fn end(mut self) -> (Option<i32>, String) {
+        let mut rest = String::new();
+        self.log.take().unwrap().read_to_string(&mut rest).unwrap();
+        (self.child.wait().unwrap().code(), rest)
+    }
+
+    pub(crate) fn client(&self) -> Client {
+        Client::new(self.address)
+    }
+
+    /// An HTTP GET; status and body.
+    pub(crate) fn get(&self, path: &str) -> (u16, String) {
+        let answer = self.client().get(path);
+        (answer.status, answer.body)
+    }
+
+    /// Posts JSON as the user of `token`; the answer, which must be a good one.
+    pub(crate) fn post(&self, path: &str, token: &str, body: &Value) -> Value {
+        self.client().with_token(token).post(path, body).json()
+    }
+}
+
+/// The command with a limit of the shell's `ulimit`, such as `-n 256`.
+pub(crate) fn limited(command: &Command, limit: &str) -> Command {
+    let mut limited = Command::new("sh");
+    limited.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\"")]);
+    limited.arg(command.get_program()).args(command.get_args()).env_clear();
+    limited.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    limited.stdin(Stdio::null()).stderr(Stdio::piped());
+    limited
+}
+
+impl Drop for Program {
+    fn drop(&mut self) {
+        self.child.kill().ok();
+        self.child.wait().ok();
+    }
+}

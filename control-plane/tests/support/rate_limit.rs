@@ -1,0 +1,21 @@
+//! Helpers for tests of the API's rate limit.
+
+use crate::support::client::{Answer, Client};
+use serde_json::json;
+
+/// Each client has ten requests at once, and then one in a second.
+pub(crate) const LOW: [&str; 3] = [
+    "limits.token_requests_per_second=1",
+    "limits.address_requests_per_second=1",
+    "server.trusted_proxies=127.0.0.1",
+];
+
+/// Sends requests until one is refused.
+pub(crate) fn refusal(send: impl Fn(u32) -> Answer) -> Answer {
+    (0..200).map(send).find(|answer| answer.status == 429).expect("a refusal")
+}
+
+pub(crate) fn api_token(owner: &Client, name: &str) -> String {
+    let made = owner.post("/api/v1/api-tokens", &json!({ "name": name, "role": "editor" }));
+    made.json()["token"].as_str().unwrap().to_owned()
+}

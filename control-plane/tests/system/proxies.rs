@@ -1,0 +1,87 @@
+//! The manual's examples for nginx and Caddy, with the real programs.
+
+use crate::support::client::{Client, Site};
+use hyperverge_ports::ReservedPort;
+use serde_json::json;
+use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+const MANUAL: &str = include_str!("../../../docs/operations/configure.md");
+
+/// Ends the proxy when it is dropped.
+struct Proxy(Child);
+
+impl Drop for Proxy {
+    fn drop(&mut self) {
+        self.0.kill().ok();
+        self.0.wait().ok();
+    }
+}
+
+/// The example that has `word`, for a control plane at `upstream`.
+fn example(word: &str, upstream: SocketAddr) -> String {
+    let mut blocks = MANUAL.split("```text\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let block = blocks.find(|block| block.contains(word)).expect("an example");
+    block.replace("127.0.0.1:4000", &upstream.to_string())
+}
+
+/// Starts the proxy that `configure` sets up in a folder, for an address and a control plane.
+fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, SocketAddr) -> Command) {
+    let site = Site::new();
+    let program = site.serve(&[]);
+    let port = ReservedPort::reserve().unwrap();
+    let address = port.address().parse().unwrap();
+    let mut command = configure(site.place.path(), address, program.address);
+    let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
+    let mut proxy = Proxy(command.env("PATH", path).stderr(Stdio::null()).spawn().unwrap());
+    let owner = site.organisation(&program, "first").at(address);
+    while TcpStream::connect(address).is_err() {
+        assert_eq!(proxy.0.try_wait().unwrap(), None, "the proxy has ended");
+    }
+    for path in ["/metrics", "/metrics/", "/metrics//", "//metrics", "/metrics/?a"] {
+        // A proxy that passes it on unchanged may add no header.
+        assert_eq!(program.get(path).0, if path == "//metrics" { 404 } else { 200 }, "{path}");
+        assert_eq!(Client::new(address).get(path).status, 404, "{path}");
+    }
+    assert_eq!(owner.get("/api/v1/metrics/probes").status, 200);
+    // The largest body reaches the control plane, which refuses it at its first byte.
+    let body = format!("x{}", " ".repeat((32 << 20) - 1));
+    let refused = owner.send("POST", "/api/v1/apply", body.as_bytes());
+    assert!(refused.body.contains("the body must be JSON"), "{refused:?}");
+    let monitor = json!({ "kind": "Monitor", "name": "shop", "target": "https://shop.example" });
+    let body = json!({ "source": "files", "resources": [monitor] });
+    let body = format!("{body}{}", " ".repeat(2 << 20));
+    assert_eq!(owner.send("POST", "/api/v1/apply", body.as_bytes()).json()["applied"], true);
+}
+
+#[test]
+fn nginx_example_hides_metrics_and_takes_a_large_apply() {
+    hides_metrics_and_takes_a_large_apply(|folder, address, upstream| {
+        let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+            .map(|kind| format!("{kind}_temp_path {kind};"))
+            .concat();
+        let config = format!(
+            "daemon off; master_process off; pid nginx.pid; events {{}}
+            http {{ access_log off; {temporary} server {{ listen {address}; {} }} }}",
+            example("proxy_pass", upstream)
+        );
+        std::fs::write(folder.join("nginx.conf"), config).unwrap();
+        let mut nginx = Command::new("nginx");
+        nginx.arg("-p").arg(folder).args(["-c", "nginx.conf", "-e", "stderr"]);
+        nginx
+    });
+}
+
+#[test]
+fn caddy_example_hides_metrics_and_takes_a_large_apply() {
+    hides_metrics_and_takes_a_large_apply(|folder, address, upstream| {
+        let site = format!("http://:{}", address.port());
+        let site = example("reverse_proxy", upstream).replace("hyperverge.example.com", &site);
+        let config = format!("{{\nadmin off\nauto_https off\ndefault_bind 127.0.0.1\n}}\n{site}");
+        std::fs::write(folder.join("Caddyfile"), config).unwrap();
+        let mut caddy = Command::new("caddy");
+        caddy.arg("run").current_dir(folder).env_clear().env("HOME", folder);
+        caddy
+    });
+}
