@@ -7,7 +7,6 @@
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{Store, StoreError, leases};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use sqlx::Connection;
 use tokio::signal::unix::{SignalKind, signal};
 use uuid::Uuid;
 

@@ -2,7 +2,6 @@
 
 use hyperverge_control_plane::server;
 use hyperverge_control_store::{Store, params};
-use sqlx::Connection;
 use std::time::Duration;
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! API tests that are slow or need an SMTP server or Python libraries.
+//! API tests that need an SMTP server or Python libraries.
 //!
 //! Run them with `make test-system`.
 

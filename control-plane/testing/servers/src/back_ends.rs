@@ -29,10 +29,20 @@ where
     }
 
     if skip_sqlite || std::env::var_os(POSTGRES_URL).is_some() {
-        let store = postgres_store().await;
-        test(store.clone()).await;
-        store.close().await;
+        on_postgres(test).await;
     }
+}
+
+/// Runs `test` on a new, migrated PostgreSQL database.
+pub async fn on_postgres<F: Future>(test: impl FnOnce(Store) -> F) -> F::Output {
+    let name = create_database(&postgres_template().await).await;
+    let store = Store::open(&database_url(&name)).await.unwrap();
+    let output = test(store.clone()).await;
+    store.close().await;
+
+    // Hundreds of leftover databases would add up to gigabytes.
+    execute_as_admin(format!("DROP DATABASE {name} WITH (FORCE)")).await;
+    output
 }
 
 /// Opens a new, migrated SQLite database in `dir`.
@@ -40,13 +50,6 @@ pub async fn sqlite_store(dir: &Path) -> Store {
     let path = dir.join("store.db");
     fs::copy(sqlite_template().await, &path).unwrap();
     open_sqlite(&path).await
-}
-
-/// Opens a new, migrated PostgreSQL database.
-pub async fn postgres_store() -> Store {
-    let template = postgres_template().await;
-    let name = create_database(&template).await;
-    Store::open(&database_url(&name)).await.unwrap()
 }
 
 /// Creates an empty PostgreSQL database, without tables, and returns its URL.
@@ -89,8 +92,7 @@ async fn postgres_template() -> String {
     if find.fetch_optional(&mut admin).await.unwrap().is_none() {
         let draft = create_database("template1").await;
         Store::open(&database_url(&draft)).await.unwrap().close().await;
-        let rename = format!("ALTER DATABASE {draft} RENAME TO {template}");
-        sqlx::raw_sql(AssertSqlSafe(rename)).execute(&mut admin).await.unwrap();
+        execute_as_admin(format!("ALTER DATABASE {draft} RENAME TO {template}")).await;
     }
     admin.close().await.unwrap();
     template
@@ -99,11 +101,14 @@ async fn postgres_template() -> String {
 /// Clones `template`, and returns the name of the new database.
 async fn create_database(template: &str) -> String {
     let name = format!("hv_{}", clock::new_id().simple());
-    let mut admin = PgConnection::connect(&server_url()).await.unwrap();
-    let create = format!("CREATE DATABASE {name} TEMPLATE {template}");
-    sqlx::raw_sql(AssertSqlSafe(create)).execute(&mut admin).await.unwrap();
-    admin.close().await.unwrap();
+    execute_as_admin(format!("CREATE DATABASE {name} TEMPLATE {template}")).await;
     name
+}
+
+async fn execute_as_admin(statement: String) {
+    let mut admin = PgConnection::connect(&server_url()).await.unwrap();
+    sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut admin).await.unwrap();
+    admin.close().await.unwrap();
 }
 
 async fn open_sqlite(path: &Path) -> Store {
