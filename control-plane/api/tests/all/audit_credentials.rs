@@ -1,7 +1,7 @@
 //! Credentials appear in API responses, but never in the audit log or in idempotency records.
 
 use axum::body::Body;
-use http::Request;
+use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::{Dialect, params};
 use hyperverge_test_fixtures::editor::{Editor, page};
@@ -107,6 +107,28 @@ async fn submitted_credentials_are_not_audited() {
         create(&owner, "status-pages", status_page).await;
 
         assert_not_stored(&owner, PASSWORD).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn replaced_monitor_credential_is_audited_without_its_value() {
+    on_both(async |store| {
+        let owner = Editor::new(store).await;
+        let bearer = |token: &str| json!({ "auth": { "bearer": token } });
+        let monitor = json!({ "name": "shop", "target": "https://example.com/", "http": bearer("pl4nted-1") });
+        let created = create(&owner, "monitors", monitor).await;
+        let path = format!("/api/v1/monitors/{}", created["id"].as_str().unwrap());
+
+        for (patch, expected) in [
+            (json!({ "http": bearer("pl4nted-2") }), &["secrets"][..]),
+            (json!({ "http": bearer("pl4nted-3"), "interval": "2m" }), &["interval", "secrets"]),
+            (json!({ "interval": "3m" }), &["interval"]),
+        ] {
+            owner.app.call(Method::PATCH, &path, &owner.token, patch).await.expect(200);
+            assert_eq!(latest_fields(&owner).await, expected);
+        }
+        assert_not_stored(&owner, "pl4nted").await;
     })
     .await;
 }

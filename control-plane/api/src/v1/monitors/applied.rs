@@ -7,7 +7,6 @@ use super::put::revise;
 use crate::input::JsonBody;
 use crate::v1::apply::{Applied, Put};
 use crate::{Api, Problem, returned};
-use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::redact;
 use hyperverge_control_store::Tx;
@@ -57,7 +56,7 @@ impl Applied for Monitors {
             let put = new.add(tx, api, caller, draft).await?;
             return new.write(tx, api, caller).await.map(|_| put);
         };
-        let (id, before) = (Some(monitor.id), monitor.spec.clone());
+        let id = Some(monitor.id);
         // Whether the other rules are checked would tell a viewer whether a secret is right.
         if caller.role < Role::Editor
             && draft.problems.is_empty()
@@ -66,12 +65,7 @@ impl Applied for Monitors {
             return Ok(Put { id, name, is_new: false, changes: Changes::new() });
         }
         let revised = revise(tx, api, caller, monitor, |_| Ok(draft)).await?;
-        let mut changes = Diff::between(&before, &revised.monitor.spec);
-        if revised.is_new && changes.is_empty() {
-            // The answers before and after the change have the same `__redacted__`.
-            changes.add_secret_change("secrets");
-        }
-        Ok(Put { id, name, is_new: false, changes: changes.into() })
+        Ok(Put { id, name, is_new: false, changes: revised.changes.into() })
     }
 
     async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {

@@ -18,6 +18,7 @@ use hyperverge_control_base::telemetry;
 use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::secrets::{redact, restore};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::monitors::{self, Monitor};
@@ -84,6 +85,8 @@ pub(super) struct Revised {
     warnings: Vec<String>,
     /// Whether anything changed.
     pub(super) is_new: bool,
+    /// What the audit log recorded.
+    pub(super) changes: Diff,
 }
 
 /// Changes a locked monitor. If the new specification is refused, nothing is written.
@@ -102,7 +105,8 @@ pub(super) async fn revise(
     let present = present.ok();
     let draft = judge(change(&monitor.spec)?, present.as_ref());
     if Some(&draft.value) == present.as_ref() && draft.problems.is_empty() {
-        return Ok(Revised { monitor, warnings: Vec::new(), is_new: false });
+        let changes = Diff::default();
+        return Ok(Revised { monitor, warnings: Vec::new(), is_new: false, changes });
     }
     let spec = references::require(tx, organisation, draft, Some(&monitor.spec)).await?;
     let stored = present.as_ref().map(|present| (id, present));
@@ -126,9 +130,16 @@ pub(super) async fn revise(
     comparisons::expect(tx, (organisation, id), !spec.agree.is_empty()).await?;
     let monitor =
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
-    let (id, changes) = (id.to_string(), Diff::between(&before, &monitor.spec));
-    let act = Act { action: "changed", kind: "monitor", id, name: &monitor.spec.name, changes };
+
+    // A diff redacts secrets on both sides, so it can't show that one was replaced.
+    let mut changes = Diff::between(&before, &monitor.spec);
+    let with_old_secrets = restore(redact(&spec), present.as_ref());
+    if changes.is_empty() || with_old_secrets.is_ok_and(|old| old != spec) {
+        changes.add_secret_change("secrets");
+    }
+    let (id, name) = (id.to_string(), &monitor.spec.name);
+    let act = Act { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
     audit::record(tx, &caller, act).await?;
     let warnings = ability::warnings(tx, organisation, &monitor.spec).await?;
-    Ok(Revised { monitor, warnings, is_new: true })
+    Ok(Revised { monitor, warnings, is_new: true, changes })
 }
