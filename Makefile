@@ -1,4 +1,4 @@
-# What one does with this tree. `make help` lists it; the work itself is in scripts/, so that it reads as programs.
+# Entry points for building, testing and releasing. `make help` lists them, and scripts/ implements them.
 
 SHELL := bash
 .DEFAULT_GOAL := help
@@ -8,7 +8,7 @@ help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: run
-run: ## the product on this machine: control plane, three agents, a target to break (ARGS=… go to `hyperverge demo`)
+run: ## build and start the demo: a control plane, three agents and a service to break (ARGS=… for `hyperverge demo`)
 	@scripts/run $(ARGS)
 
 .PHONY: test
@@ -53,7 +53,7 @@ scan-images: ## looks for known vulnerabilities in the files of `make image-arch
 	scripts/scan-images
 
 .PHONY: archives
-archives: ## the command line as a static program, into target/archives
+archives: ## the CLI as a static binary, into target/archives
 	scripts/archives
 
 .PHONY: chart
@@ -69,7 +69,7 @@ console: ## the web console, which the next build of the control plane embeds
 	scripts/console
 
 .PHONY: screenshots
-screenshots: ## the pictures of the README and the docs, from a running demo
+screenshots: ## the screenshots in the README and the docs, from a running demo
 	scripts/screenshots
 
 .PHONY: notifications
@@ -78,19 +78,19 @@ notifications: ## typical notifications, as the simulator's test data and the ma
 	for page in docs/reference/notifications/*.md; do mv "testing/simulator/tests/notifications/$${page##*/}" "$$page" || exit; done
 
 .PHONY: commands
-commands: ## the list of commands in docs/reference/commands.md, from the help of the programs
+commands: ## the list of commands in docs/reference/commands.md, from each binary's help
 	cargo build --locked --workspace --bins
 	$${CARGO_TARGET_DIR:-target}/debug/hyperverge-e2e commands $${CARGO_TARGET_DIR:-target}/debug
 
 .PHONY: audit
-audit: ## dependencies: bans, licences, sources, and advisories where their database can be had
+audit: ## dependencies: bans, licences, sources, and advisories if their database is reachable
 	scripts/audit
 
 .PHONY: campaign
-campaign: ## long work by NAME=…, not part of `make test`; without a name, the list
+campaign: ## a long test or measurement that CI leaves out (NAME=…); lists them without a name
 	scripts/campaign "$(NAME)"
 
 .PHONY: bench
-bench: ## the benchmarks; docs/benchmarks.md says how the committed figures were taken
+bench: ## the microbenchmarks
 	scripts/set-up rust
 	cargo bench --locked --package hyperverge-benchmarks
