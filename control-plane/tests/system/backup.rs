@@ -8,8 +8,9 @@ use std::process::Command;
 /// Runs a command as it was printed.
 fn shell(command: &str, password: &str) {
     let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
-    let script = format!("PATH=\"$({programs} --find):$PATH\"; {command}");
-    let output = Command::new("bash").args(["-ec", &script]).env("PGPASSWORD", password).output();
+    let script = format!("PATH=\"$(\"$0\" --find):$PATH\"; {command}");
+    let output =
+        Command::new("bash").args(["-ec", &script, programs]).env("PGPASSWORD", password).output();
     let output = output.unwrap();
     assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
 }

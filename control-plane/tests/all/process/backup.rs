@@ -91,13 +91,10 @@ fn a_backup_says_what_is_wrong_and_leaves_nothing() {
 #[test]
 fn a_full_disk_leaves_no_backup() {
     let place = Place::installed();
-    let backup = format!(
-        "ulimit -f 64; trap '' XFSZ; exec {} backup {}",
-        env!("CARGO_BIN_EXE_hyperverge-control-plane"),
-        place.at("b")
-    );
     let mut shell = Command::new("bash");
-    shell.args(["-c", &backup]).env_clear().env(PASSPHRASE.0, PASSPHRASE.1);
+    shell.args(["-c", r#"ulimit -f 64; trap '' XFSZ; exec "$0" backup "$1""#]);
+    shell.args([env!("CARGO_BIN_EXE_hyperverge-control-plane"), &place.at("b")]);
+    shell.env_clear().env(PASSPHRASE.0, PASSPHRASE.1);
     let output = shell.env("HYPERVERGE_DATABASE__URL", place.url()).output().unwrap();
     let said = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{said}");
