@@ -1,4 +1,4 @@
-//! A store goes on by itself after its disk or its server failed.
+//! The store needs no temporary files, and a process notices when it is stuck. See also `tests/disk_full.rs`.
 
 use hyperverge_control_plane::server;
 use hyperverge_control_store::{Store, params};

@@ -7,7 +7,7 @@
 //! API, [`agent_log`] what agents say was acknowledged; tests compare the two.
 //!
 //! The programs are found by `HYPERVERGE_TEST_BIN_DIR`, Python with the
-//! receivers' libraries by `HYPERVERGE_TEST_PYTHON`; `make test` sets both.
+//! receivers' libraries by `HYPERVERGE_TEST_PYTHON`; `scripts/test-environment` sets both.
 //! `HYPERVERGE_TEST_KEEP=1` keeps the folder of a test that passed, logs and all.
 //!
 //! To add a scenario: a file under `tests/scenarios/` with one story in it.

@@ -1,4 +1,4 @@
-//! Whom webhooks and mail trust: `[tls] ca_file` and the host's trust store.
+//! Validation of `[tls] ca_file`. `tests/system/trust.rs` tests it against real receivers.
 
 use crate::support::program::Place;
 
