@@ -13,7 +13,7 @@ use hyperverge_test_fixtures::app::{App, PASSWORD};
 use hyperverge_test_servers::python::SmtpServer;
 use serde_json::{Value, json};
 
-/// Starts a mail server, to which `app` sends from then on.
+/// Starts an SMTP server, and configures `app` to use it.
 async fn mail_server(app: &App) -> SmtpServer {
     let server = SmtpServer::start().await;
     let mut settings = Settings::clone(&app.shared.settings());

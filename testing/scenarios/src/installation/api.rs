@@ -15,7 +15,8 @@ pub(super) async fn items(bed: &Bed, path: &str) -> Result<Vec<Value>> {
     Ok(serde_json::from_value(page["items"].take())?)
 }
 
-/// Ends the monitor's incident at once. After a new target, the all-clear would wait for the history.
+/// Resolves the monitor's incident immediately. After a target change, the recovery notification
+/// would wait for the history.
 pub(super) async fn pause(bed: &Bed, name: &str) -> Result<()> {
     let path = format!("monitors/{}", bed.id_of("monitors", name).await?);
     bed.client.patch::<Value>(&path, &json!({ "enabled": false })).await?;
