@@ -7,7 +7,7 @@
 //! To add an endpoint:
 //!
 //! 1. Write the handler, and add it to the `router()` of its resource. If the command line calls it,
-//!    its request and its answer belong in `api-types/`.
+//!    its request and its answer belong in `control-plane/api-types/`.
 //! 2. Add a row to the matrix in `control-plane/tests/support/operations.rs`.
 //! 3. Run `hyperverge-control-plane openapi > docs/openapi.json`.
 //!

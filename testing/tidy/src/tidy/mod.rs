@@ -29,7 +29,8 @@ use std::fmt;
 pub(crate) use tree::Tree;
 
 /// The crates whose decisions take time and randomness as parameters.
-const PURE_CRATES: [&str; 4] = ["protocol", "api-types", "control-plane/core", "agent/core"];
+const PURE_CRATES: [&str; 4] =
+    ["protocol", "control-plane/api-types", "control-plane/core", "agent/core"];
 
 type Check = fn(&Tree) -> Vec<Finding>;
 

@@ -220,7 +220,7 @@ fn another_kind_of_file_is_refused() {
 
 #[test]
 fn our_own_document_imports_with_all_its_schemas() {
-    let root = serde_json::from_str(include_str!("../../../docs/openapi.json")).expect("JSON");
+    let root = serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
     let options = options(Some("https://hyperverge.example"), &[]);
     let imported = convert(&root, None, &options).expect("imported");
     let list = imported.monitors.iter().find(|one| one.spec.name == "hyperverge-list-monitors");
