@@ -82,7 +82,9 @@ async fn lock(tx: &mut Tx, email: &str) -> Result<User> {
 /// Returns a warning if the mail was not sent.
 async fn send(settings: &Settings, mail: AccountMail) -> Option<String> {
     let sent = match Roots::default().with_file(&settings.tls.ca_file) {
-        Ok(roots) => send_account_mail(settings, Arc::new(roots.with_host_store()), mail).await,
+        Ok(roots) => send_account_mail(settings, Arc::new(roots.with_host_store()), mail)
+            .await
+            .map_err(|error| error.to_string()),
         Err(error) => Err(error.to_string()),
     };
     sent.err().map(|why| format!("the mail about this change was not sent: {why}"))

@@ -127,7 +127,7 @@ fn secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
         problems.push(FieldProblem::new("name", named::NAME_RULE));
     }
     let value = secret.value.and_then(|value| named::normal_value(&value).err());
-    problems.extend(value.map(|rule| FieldProblem::new("value", rule)));
+    problems.extend(value.map(|rule| FieldProblem::new("value", rule.to_string())));
     problems
 }
 

@@ -127,5 +127,5 @@ fn read_logo(path: &str) -> Result<String> {
         .with_context(|| format!("reading {path}"))?;
     let refused =
         |rule| invalid("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)]);
-    Ok(logo::url(&image).map_err(refused)?)
+    Ok(logo::url(&image).map_err(|error| refused(error.to_string()))?)
 }

@@ -40,7 +40,7 @@ pub(super) async fn document(source: &str) -> Result<(Value, Option<Url>)> {
     while let Some(file) = bundle.next_file() {
         // A file that fails only today would change the monitors.
         let content = match download(&http, file.clone()).await {
-            Err(error) if error.is::<Missing>() => Err(error.to_string()),
+            Err(error) if error.is::<Missing>() => Err(error),
             other => Ok(other.with_context(|| format!("reading {}", file.path()))?.0),
         };
         bundle.add(&file, content)?;
@@ -57,9 +57,9 @@ fn from_disk(path: &Path) -> Result<Value> {
     while let Some(file) = bundle.next_file() {
         // A symbolic link may lead out of the folder.
         let content = match file.to_file_path().ok().and_then(|path| path.canonicalize().ok()) {
-            None => Err("it does not exist".to_owned()),
+            None => Err(anyhow!("it does not exist")),
             Some(real) if real.starts_with(&folder) && real.is_file() => Ok(bytes(&real)?),
-            Some(_) => Err("it is not a file below the folder of the document".to_owned()),
+            Some(_) => Err(anyhow!("it is not a file below the folder of the document")),
         };
         bundle.add(&file, content)?;
     }

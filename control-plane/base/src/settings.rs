@@ -24,14 +24,14 @@ pub mod smtp_url;
 pub use args::SettingsArgs;
 pub use bound::Bound;
 pub use check::SettingProblem;
-pub use egress::EgressSettings;
+pub use egress::{EgressSettings, InvalidProxyUrl};
 pub use error::LoadError;
 pub use load::with_port;
 pub use load::{Loaded, Source, Sources, process_environment};
 pub use mail::{MailSettings, OauthSettings};
 pub use managed::ReadSecret;
 pub use oidc::OidcSettings;
-pub use origin::origin;
+pub use origin::{OriginError, origin};
 pub use secret::Secret;
 pub use secrets::SecretsSettings;
 

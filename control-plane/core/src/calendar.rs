@@ -27,9 +27,9 @@ words!(
 
 impl CalendarUnit {
     /// Reads a unit, also as `daily`, `weekly` or `monthly`.
-    pub fn written(text: &str) -> Result<Self, &'static str> {
+    pub fn written(text: &str) -> Result<Self, InvalidCalendarUnit> {
         let word = text.trim().to_ascii_lowercase().replace("daily", "day");
-        word.strip_suffix("ly").unwrap_or(&word).parse().map_err(|_| "must be day, week or month")
+        word.strip_suffix("ly").unwrap_or(&word).parse().map_err(|_| InvalidCalendarUnit)
     }
 }
 
@@ -101,3 +101,8 @@ impl Calendar {
         self.moment(day.to_datetime(Time::midnight()))
     }
 }
+
+/// The error returned when parsing a [`CalendarUnit`] fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("must be day, week or month")]
+pub struct InvalidCalendarUnit;

@@ -56,6 +56,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
             let Some(value) = source(secret).and_then(|source| values.get(&source)) else {
                 continue;
             };
+            let value = value.clone().map_err(|error| error.to_string());
             if let Some(why) = store(shared, organisation, secret, value.as_deref()).await? {
                 store(shared, organisation, secret, Err(&why)).await?;
             }

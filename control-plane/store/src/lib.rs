@@ -117,7 +117,7 @@ pub use bulk::BulkWrites;
 pub use error::StoreError;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
 pub use postgres::FIND_TABLES;
-pub use postgres::search::writable as writable_postgres;
+pub use postgres::search::{NoServer, writable as writable_postgres};
 pub use postgres::servers::UrlSource;
 pub use sqlite::Overwritten;
 pub use sqlite::user as sqlite_user;

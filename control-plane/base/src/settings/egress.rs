@@ -22,15 +22,13 @@ pub struct EgressSettings {
 
 impl EgressSettings {
     /// The proxy, or the rule that its URL breaks.
-    pub fn parsed_proxy(&self) -> Result<Option<Proxy>, &'static str> {
-        const RULE: &str = "must be http:// or https:// with a host and a port, such as \
-                            http://user:password@proxy.example.com:3128";
+    pub fn parsed_proxy(&self) -> Result<Option<Proxy>, InvalidProxyUrl> {
         let url = self.proxy.expose().trim();
         if url.is_empty() {
             return Ok(None);
         }
         let proxy = parse_proxy(url).ok().filter(|proxy| proxy.scheme != ProxyScheme::Socks5);
-        proxy.map(Some).ok_or(RULE)
+        proxy.map(Some).ok_or(InvalidProxyUrl)
     }
 
     /// Whether `no_proxy` lists the host, a domain above it, or one of its addresses.
@@ -48,3 +46,11 @@ impl EgressSettings {
         }
     }
 }
+
+/// The `egress.proxy` setting is not the URL of an HTTP proxy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "must be http:// or https:// with a host and a port, such as \
+     http://user:password@proxy.example.com:3128"
+)]
+pub struct InvalidProxyUrl;

@@ -108,7 +108,7 @@ impl Source {
         }
         let mut unread = Vec::new();
         for (key, source) in managed::sources(&settings) {
-            let value = source.map_err(str::to_owned).and_then(|source| {
+            let value = source.map_err(|error| error.to_string()).and_then(|source| {
                 read_secret(&settings, &source)
                     .map_err(|why| format!("cannot be read from {source}: {why}"))
             });

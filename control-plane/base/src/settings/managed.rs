@@ -2,17 +2,18 @@
 
 use super::Settings;
 use super::error::SECRET_KEYS;
-use hyperverge_control_core::secrets::source::{Manager, SecretSource};
+use hyperverge_control_core::secrets::source::{Manager, ParseSourceError, SecretSource};
 use serde_json::json;
 
 /// Reads the value of a source with the managers of these settings, or says why it cannot.
-pub type ReadSecret<'a> = &'a dyn Fn(&Settings, &SecretSource) -> Result<String, String>;
+pub type ReadSecret<'a> =
+    &'a dyn Fn(&Settings, &SecretSource) -> Result<String, Box<dyn std::error::Error>>;
 
 /// Each such key with its source, or with the rule that the source breaks. Files come first, because
 /// they may have the credentials of the other managers.
 pub(super) fn sources(
     settings: &Settings,
-) -> Vec<(&'static str, Result<SecretSource, &'static str>)> {
+) -> Vec<(&'static str, Result<SecretSource, ParseSourceError>)> {
     let values = json!(settings);
     let source = |key: &'static str| {
         let text = values.pointer(&format!("/{}", key.replace('.', "/")))?.as_str()?;

@@ -6,22 +6,36 @@ use url::Url;
 ///
 /// # Errors
 /// Returns the rule that `text` breaks.
-pub fn origin(text: &str) -> Result<String, &'static str> {
-    let url = Url::parse(text.trim())
-        .map_err(|_| "must be an origin such as https://app.example.com, or *")?;
+pub fn origin(text: &str) -> Result<String, OriginError> {
+    let url = Url::parse(text.trim()).map_err(|_| OriginError::Malformed)?;
     if !matches!(url.scheme(), "http" | "https") {
-        return Err("must begin with https:// or http://");
+        return Err(OriginError::UnsupportedScheme);
     }
     if !url.username().is_empty() || url.password().is_some() {
-        return Err("must not have a user or a password");
+        return Err(OriginError::HasCredentials);
     }
     if url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
-        return Err("must end after the host and port, without a path");
+        return Err(OriginError::HasPath);
     }
     if url.host_str().is_some_and(|host| host.contains('*')) {
-        return Err("must name one host: only * alone stands for any origin");
+        return Err(OriginError::WildcardHost);
     }
     Ok(url.origin().ascii_serialization())
+}
+
+/// The reason a string is not a valid web origin.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum OriginError {
+    #[error("must be an origin such as https://app.example.com, or *")]
+    Malformed,
+    #[error("must begin with https:// or http://")]
+    UnsupportedScheme,
+    #[error("must not have a user or a password")]
+    HasCredentials,
+    #[error("must end after the host and port, without a path")]
+    HasPath,
+    #[error("must name one host: only * alone stands for any origin")]
+    WildcardHost,
 }
 
 #[cfg(test)]

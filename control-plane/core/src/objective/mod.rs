@@ -18,8 +18,8 @@ mod window;
 
 pub use budget::{Budget, ObjectiveStatus};
 pub use past::{MemberPast, ObjectivePast};
-pub use target::Target;
-pub use window::Window;
+pub use target::{InvalidTarget, Target};
+pub use window::{InvalidWindow, Window};
 
 use crate::calendar::Calendar;
 use crate::notification::route::check_channels;

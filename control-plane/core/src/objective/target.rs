@@ -4,7 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 
 const MILLION: i64 = 1_000_000;
-const RULE: &str = "must be a percentage below 100 with at most 4 decimals, such as 99.9";
+const EXPECTED_FORMAT: &str = "a percentage below 100 with at most 4 decimals, such as 99.9";
 
 /// The percentage of time that must be good. `"99.9 %"` and `0.999` are read as `99.9`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,22 +27,22 @@ impl Target {
         (i128::from(ms) * i128::from(MILLION - self.0)) as f64 / 1e6
     }
 
-    fn of_percent(percent: f64) -> Result<Self, &'static str> {
+    fn of_percent(percent: f64) -> Result<Self, InvalidTarget> {
         let millionths = (percent * 1e4).round();
         let fits = (percent * 1e4 - millionths).abs() < 1e-6 && percent > 1.0 && millionths < 1e6;
-        fits.then_some(Self(millionths as i64)).ok_or(RULE)
+        fits.then_some(Self(millionths as i64)).ok_or(InvalidTarget)
     }
 
-    fn of_number(number: f64) -> Result<Self, &'static str> {
+    fn of_number(number: f64) -> Result<Self, InvalidTarget> {
         Self::of_percent(if number <= 1.0 { number * 100.0 } else { number })
     }
 }
 
 impl std::str::FromStr for Target {
-    type Err = &'static str;
+    type Err = InvalidTarget;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let number = |text: &str| text.trim().replace(',', ".").parse().map_err(|_| RULE);
+        let number = |text: &str| text.trim().replace(',', ".").parse().map_err(|_| InvalidTarget);
         match text.trim().strip_suffix('%') {
             Some(percent) => Self::of_percent(number(percent)?),
             None => Self::of_number(number(text)?),
@@ -68,7 +68,7 @@ impl de::Visitor<'_> for TargetVisitor {
     type Value = Target;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(RULE.trim_start_matches("must be "))
+        f.write_str(EXPECTED_FORMAT)
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Target, E> {
@@ -83,3 +83,8 @@ impl de::Visitor<'_> for TargetVisitor {
         Target::of_number(number).map_err(E::custom)
     }
 }
+
+/// The error returned when parsing an SLO [`Target`] fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("must be {EXPECTED_FORMAT}")]
+pub struct InvalidTarget;

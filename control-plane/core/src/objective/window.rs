@@ -7,7 +7,6 @@ use std::ops::{Range, RangeInclusive};
 
 const DAY_S: u64 = 86_400;
 const LENGTHS: RangeInclusive<Span> = Span::from_secs(3_600)..=Span::from_secs(366 * DAY_S);
-const RULE: &str = "must be `month`, or a duration from 1h to 366d, such as 30d";
 
 /// The window of an objective.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,12 +33,17 @@ impl Default for Window {
 }
 
 impl TryFrom<String> for Window {
-    type Error = &'static str;
+    type Error = InvalidWindow;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
         match text.to_ascii_lowercase().replace([' ', '-', '_'], "").as_str() {
             "month" | "monthly" | "calendarmonth" => Ok(Self::Month),
-            _ => text.parse().ok().filter(|it| LENGTHS.contains(it)).map(Self::Rolling).ok_or(RULE),
+            _ => text
+                .parse()
+                .ok()
+                .filter(|it| LENGTHS.contains(it))
+                .map(Self::Rolling)
+                .ok_or(InvalidWindow),
         }
     }
 }
@@ -52,3 +56,8 @@ impl From<Window> for String {
         }
     }
 }
+
+/// The error returned when parsing an SLO [`Window`] fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("must be `month`, or a duration from 1h to 366d, such as 30d")]
+pub struct InvalidWindow;

@@ -7,8 +7,7 @@ use uuid::Uuid;
 
 /// The longest source. An ARN has up to 2,048 bytes.
 const SOURCE_BYTES: usize = 2_304;
-const RULE: &str =
-    "must be file:/PATH, vault:PATH#KEY or aws:NAME, such as vault:secret/data/shop#token";
+
 /// Stands for the id of the organisation in a [`Grant`].
 const ORGANISATION: &str = "{organisation}";
 
@@ -52,11 +51,11 @@ pub struct SecretSource {
 }
 
 impl FromStr for SecretSource {
-    type Err = &'static str;
+    type Err = ParseSourceError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (manager, rest) = text.trim().split_once(':').ok_or(RULE)?;
-        let manager: Manager = manager.parse().map_err(|_| RULE)?;
+        let (manager, rest) = text.trim().split_once(':').ok_or(ParseSourceError::Malformed)?;
+        let manager: Manager = manager.parse().map_err(|_| ParseSourceError::Malformed)?;
         let (path, key) =
             rest.split_once('#').map_or((rest, None), |(path, key)| (path, Some(key)));
         let path = match manager {
@@ -66,12 +65,12 @@ impl FromStr for SecretSource {
         };
         let fits = text.len() <= SOURCE_BYTES && !text.trim().contains(char::is_control);
         if !fits || path.is_empty() || (manager == Manager::File && !path.starts_with('/')) {
-            return Err(RULE);
+            return Err(ParseSourceError::Malformed);
         }
         // A path must not leave what a grant allows, also after a server has decoded it.
         if path.contains(['%', '?', '\\']) || path.split('/').any(|part| matches!(part, "." | ".."))
         {
-            return Err("must have a path without `..`, `%`, `?` and `\\`");
+            return Err(ParseSourceError::UnsafePath);
         }
         let key = key.filter(|key| !key.is_empty()).map(str::to_owned);
         Ok(Self { manager, path: path.to_owned(), key })
@@ -88,21 +87,21 @@ impl fmt::Display for SecretSource {
 impl SecretSource {
     /// The value in what the manager keeps at the path. Vault always keeps an object, whose only
     /// field needs no key.
-    pub fn select(&self, text: String) -> Result<String, String> {
+    pub fn select(&self, text: String) -> Result<String, SelectKeyError> {
         if self.key.is_none() && self.manager != Manager::Vault {
             return Ok(text);
         }
         let Ok(Value::Object(fields)) = serde_json::from_str(text.trim_start_matches('\u{feff}'))
         else {
-            return Err("it is not a JSON object; leave out #KEY".to_owned());
+            return Err(SelectKeyError::NotAnObject);
         };
         let only = fields.values().next().filter(|_| fields.len() == 1);
         match self.key.as_ref().map_or(only, |key| fields.get(key)) {
             Some(Value::String(text)) => Ok(text.clone()),
             Some(Value::Number(number)) => Ok(number.to_string()),
-            Some(_) => Err("its key holds no text".to_owned()),
-            None if self.key.is_some() => Err("it has no such key".to_owned()),
-            None => Err("it has several keys; add #KEY".to_owned()),
+            Some(_) => Err(SelectKeyError::NotAString),
+            None if self.key.is_some() => Err(SelectKeyError::KeyNotFound),
+            None => Err(SelectKeyError::KeyRequired),
         }
     }
 }
@@ -115,16 +114,16 @@ pub struct Grant {
 }
 
 impl FromStr for Grant {
-    type Err = &'static str;
+    type Err = ParseSourceError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let owned = text.split_once('=').filter(|(owner, _)| !owner.contains(':'));
         let (owner, source) = owned.map_or((None, text), |(owner, rest)| (Some(owner), rest));
         let organisation = owner.map(|owner| owner.trim().parse()).transpose();
-        let organisation = organisation.map_err(|_| "must have an organisation's id before `=`")?;
+        let organisation = organisation.map_err(|_| ParseSourceError::InvalidOrganisation)?;
         let source: SecretSource = source.trim().trim_end_matches('*').parse()?;
         match source.key {
-            Some(_) => Err("must be a path without #KEY"),
+            Some(_) => Err(ParseSourceError::KeyInGrant),
             None => Ok(Self { organisation, source }),
         }
     }
@@ -139,6 +138,32 @@ impl Grant {
         let is_own = self.organisation.is_none_or(|owner| owner == organisation);
         (is_below && is_own && self.source.manager == source.manager).then_some(path)
     }
+}
+
+/// The error returned when parsing a [`SecretSource`] or a [`Grant`] fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum ParseSourceError {
+    #[error("must be file:/PATH, vault:PATH#KEY or aws:NAME, such as vault:secret/data/shop#token")]
+    Malformed,
+    #[error("must have a path without `..`, `%`, `?` and `\\`")]
+    UnsafePath,
+    #[error("must have an organisation's id before `=`")]
+    InvalidOrganisation,
+    #[error("must be a path without #KEY")]
+    KeyInGrant,
+}
+
+/// The reason a source's `#KEY` doesn't select a value from the secret.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum SelectKeyError {
+    #[error("it is not a JSON object; leave out #KEY")]
+    NotAnObject,
+    #[error("its key holds no text")]
+    NotAString,
+    #[error("it has no such key")]
+    KeyNotFound,
+    #[error("it has several keys; add #KEY")]
+    KeyRequired,
 }
 
 #[cfg(test)]

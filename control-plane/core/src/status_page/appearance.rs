@@ -56,7 +56,8 @@ impl Appearance {
 
     pub(super) fn check(&self) -> Vec<FieldProblem> {
         let logo = self.logo.as_deref().and_then(|text| logo::read(text).err());
-        let mut problems = Vec::from_iter(logo.map(|rule| FieldProblem::new("logo", rule)));
+        let mut problems =
+            Vec::from_iter(logo.map(|rule| FieldProblem::new("logo", rule.to_string())));
         if self.colour.is_some() && self.colour().is_none() {
             problems.push(FieldProblem::new("colour", "must be a colour such as #0a7c5a"));
         }

@@ -52,10 +52,11 @@ impl Bundle {
     }
 
     /// Adds a file, or the reason why it cannot be read.
-    pub fn add(&mut self, location: &Url, content: Result<Vec<u8>, String>) -> Result<()> {
+    pub fn add(&mut self, location: &Url, content: Result<Vec<u8>>) -> Result<()> {
         self.bytes += content.as_ref().map_or(0, Vec::len);
         ensure!(self.bytes <= BYTES, "the document and its files have more than {BYTES} bytes");
         ensure!(self.seen.len() <= FILES, "the document refers to more than {FILES} files");
+        let content = content.map_err(|error| error.to_string());
         let file = content.and_then(|content| match parse(&decoded(&content), YAML_NODES) {
             Ok(mut value) if value.is_object() || value.is_array() => {
                 self.redirect(&mut value, location);

@@ -85,7 +85,7 @@ fn references_lead_through_files() {
             "/parts/all.yaml" => {
                 Ok("schemas: { A: { items: { $ref: '#/schemas/B' } }, B: { type: string } }")
             }
-            _ => Err("it does not exist".to_owned()),
+            _ => Err(anyhow::anyhow!("it does not exist")),
         };
         bundle.add(&file, content.map(Vec::from)).expect("added");
     }

@@ -50,6 +50,7 @@ use url::Url;
 pub use bundle::{BYTES, Bundle};
 pub(crate) use document::{embedded, parse};
 pub use options::{Options, base_url};
+pub use server::BaseUrlError;
 
 /// The most operations of a document.
 const OPERATIONS: usize = 50_000;

@@ -43,6 +43,6 @@ pub struct Options {
 }
 
 /// Checks `--base-url`.
-pub fn base_url(text: &str) -> Result<String, String> {
+pub fn base_url(text: &str) -> Result<String, server::BaseUrlError> {
     server::base_url(text).map(|_| text.trim().to_owned())
 }

@@ -2,6 +2,7 @@
 
 use super::document::{Document, Operation, Version, entries, items, plain};
 use anyhow::{Result, anyhow, ensure};
+use hyperverge_protocol::egress::UrlRule;
 use hyperverge_protocol::egress::parse_url;
 use serde_json::Value;
 use url::{Host, Url};
@@ -29,10 +30,10 @@ pub(super) struct Servers {
 }
 
 /// Reads `--base-url`.
-pub(super) fn base_url(text: &str) -> Result<Url, String> {
-    let url = parse_url(text).map_err(|rule| format!("it {rule}"))?;
+pub(super) fn base_url(text: &str) -> Result<Url, BaseUrlError> {
+    let url = parse_url(text).map_err(BaseUrlError::Invalid)?;
     match url.query().or(url.fragment()) {
-        Some(_) => Err("it must have no query and no fragment".to_owned()),
+        Some(_) => Err(BaseUrlError::HasQueryOrFragment),
         None => Ok(url),
     }
 }
@@ -43,7 +44,8 @@ impl Servers {
         (given, location): (Option<&str>, Option<&Url>),
         operations: &[&Operation<'_>],
     ) -> Result<Self> {
-        let given = given.map(base_url).transpose().map_err(|why| anyhow!("--base-url: {why}"))?;
+        let given =
+            given.map(base_url).transpose().map_err(|why| anyhow!("--base-url: it {why}"))?;
         let mut servers = Self {
             given,
             location: location.cloned(),
@@ -183,4 +185,13 @@ fn swagger_server(root: &Value, location: Option<&Url>) -> Server {
     let url = host.and_then(|host| base_url(&format!("{scheme}://{host}")).ok());
     let path = root["basePath"].as_str().unwrap_or_default().to_owned();
     Server { url, path, is_local: false, is_relative: host.is_none() }
+}
+
+/// The reason a URL can't be used as the base URL of an API.
+#[derive(Debug, thiserror::Error)]
+pub enum BaseUrlError {
+    #[error("{0}")]
+    Invalid(UrlRule),
+    #[error("must have no query and no fragment")]
+    HasQueryOrFragment,
 }

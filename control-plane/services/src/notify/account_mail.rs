@@ -42,7 +42,7 @@ pub fn send_account_mail_later(shared: &Arc<Shared>, mail: AccountMail) {
     let (shared, subject) = (shared.clone(), mail.subject);
     tokio::spawn(async move {
         if let Err(why) = send_account_mail(&shared.settings(), shared.roots(), mail).await {
-            warn!(subject, why, "a mail about an account was not sent");
+            warn!(subject, why = why.to_string(), "a mail about an account was not sent");
         }
     });
 }
@@ -52,8 +52,8 @@ pub async fn send_account_mail(
     settings: &Settings,
     roots: Arc<Roots>,
     mail: AccountMail,
-) -> Result<(), String> {
-    let senders = Senders::new(settings, roots).map_err(|error| error.to_string())?;
+) -> Result<(), AccountEmailError> {
+    let senders = Senders::new(settings, roots)?;
     let outgoing = Outgoing {
         id: clock::new_id(),
         channel_name: String::new(),
@@ -79,7 +79,18 @@ pub async fn send_account_mail(
     let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
         Ok(result) => result.error().unwrap_or_default().to_owned(),
-        Err(_) => "the mail server did not answer in time".to_owned(),
+        Err(_) => return Err(AccountEmailError::Timeout),
     };
-    Err(one_line(&why, DELIVERY_ERROR_CHARS))
+    Err(AccountEmailError::Delivery(one_line(&why, DELIVERY_ERROR_CHARS)))
+}
+
+/// The reason an account email was not sent.
+#[derive(Debug, thiserror::Error)]
+pub enum AccountEmailError {
+    #[error(transparent)]
+    Setup(#[from] super::NotifyError),
+    #[error("the mail server did not answer in time")]
+    Timeout,
+    #[error("{0}")]
+    Delivery(String),
 }

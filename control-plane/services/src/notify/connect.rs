@@ -137,7 +137,7 @@ impl Connector {
     pub(super) async fn to_url(&self, url: &Url) -> Result<Connection, ConnectError> {
         let (host, is_tls) = (url.host_str().unwrap_or_default(), url.scheme() == "https");
         let proxy =
-            self.egress.parsed_proxy().map_err(|rule| ConnectError::Proxy(rule.to_owned()))?;
+            self.egress.parsed_proxy().map_err(|rule| ConnectError::Proxy(rule.to_string()))?;
         let addresses = match self.judged(url, url.port_or_known_default().unwrap_or(443)).await {
             // Behind a proxy, names of the internet often do not resolve.
             Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))

@@ -33,7 +33,9 @@ mod subscribers;
 mod test_notice;
 mod watchdog;
 
-pub use account_mail::{AccountMail, send_account_mail, send_account_mail_later};
+pub use account_mail::{
+    AccountEmailError, AccountMail, send_account_mail, send_account_mail_later,
+};
 pub use actions::ActionTicket;
 pub use actions::action_links;
 pub use connect::{ConnectError, Connector};
@@ -46,7 +48,7 @@ pub use secret::{SecretError, SigningSecret};
 pub use sender::{NotifyError, Progress, Senders};
 pub use signing::renew_keys;
 pub use signing::{sealed_previous_place, sealed_signer_place};
-pub use subscribers::{Leaving, PendingSubscription, ask};
+pub use subscribers::{Leaving, PendingSubscription, SubscribeError, ask};
 pub use test_notice::{TestError, Tested, send_test};
 
 use crate::shared::Shared;

@@ -1,6 +1,6 @@
 //! Reads a secret from AWS Secrets Manager, with the keys or the role of the configuration and no others.
 
-use super::{Managers, aws_role};
+use super::{Managers, SecretReadError, aws_role};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::SecretsSettings;
 use hyperverge_protocol::egress::parse_url;
@@ -26,13 +26,13 @@ struct Answer {
 }
 
 /// The present version of the secret with this name or ARN.
-pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, String> {
+pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, SecretReadError> {
     let settings = &managers.settings;
     let url = match settings.aws_url.as_str() {
         "" => parse_url(&format!("https://secretsmanager.{}.amazonaws.com/", settings.aws_region)),
         url => parse_url(url),
     };
-    let url = url.map_err(|rule| format!("aws_url {rule}"))?;
+    let url = url.map_err(SecretReadError::InvalidAwsUrl)?;
     let keys = match settings.aws_role_arn.is_empty() {
         true => configured_keys(settings),
         false => managers.role_keys.get_or_init(|| aws_role::assume(managers)).await.clone()?,
@@ -48,9 +48,13 @@ pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, String
     let answer: Answer = serde_json::from_slice(response.body()).unwrap_or_default();
     if !response.status().is_success() {
         let error = excerpt(&answer.error, ERROR_CHARS);
-        return Err(format!("AWS answered {} {error}", response.status()).trim_end().to_owned());
+        return Err(SecretReadError::AwsStatus {
+            service: "AWS",
+            status: response.status(),
+            code: error,
+        });
     }
-    answer.text.ok_or_else(|| "it has no SecretString".to_owned())
+    answer.text.ok_or(SecretReadError::MissingSecretString)
 }
 
 pub(super) fn configured_keys(settings: &SecretsSettings) -> AwsSigv4 {

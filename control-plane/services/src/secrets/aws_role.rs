@@ -1,16 +1,16 @@
 //! Gets the keys of a role from AWS STS, for a token such as that of a service account on EKS.
 
 use super::aws::{ERROR_CHARS, configured_keys};
-use super::{Managers, file};
+use super::{Managers, SecretReadError, file};
 use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_protocol::redaction::excerpt;
 use url::form_urlencoded::Serializer;
 
 /// The token's file is read each time, because its issuer replaces it.
-pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, String> {
+pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, SecretReadError> {
     let settings = &managers.settings;
     let token = file::read(settings.aws_web_identity_token_path.clone(), None).await;
-    let token = token.map_err(|why| format!("aws_web_identity_token_path: {why}"))?;
+    let token = token.map_err(|why| why.in_token_file("aws_web_identity_token_path"))?;
     let url = match settings.aws_sts_url.as_str() {
         "" => format!("https://sts.{}.amazonaws.com/", settings.aws_region),
         url => url.to_owned(),
@@ -30,7 +30,11 @@ pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, String> {
     let keys = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(|name| element(&xml, name));
     let [Some(access_key_id), Some(secret_access_key), session_token] = keys else {
         let code = excerpt(&element(&xml, "Code").unwrap_or_default(), ERROR_CHARS);
-        return Err(format!("AWS STS answered {} {code}", response.status()).trim_end().to_owned());
+        return Err(SecretReadError::AwsStatus {
+            service: "AWS STS",
+            status: response.status(),
+            code,
+        });
     };
     Ok(AwsSigv4 { access_key_id, secret_access_key, session_token, ..configured_keys(settings) })
 }

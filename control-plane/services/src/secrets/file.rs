@@ -1,11 +1,15 @@
 //! Reads a secret from a file of the control plane's host.
 
+use super::SecretReadError;
 use crate::limits::SECRET_FILE_BYTES;
 use std::fs::{File, canonicalize};
 use std::io::{Error, Read};
 
 /// With `granted` paths, no link may lead out of them. Kubernetes' links stay within their folder.
-pub(super) async fn read(path: String, granted: Option<Vec<String>>) -> Result<String, String> {
+pub(super) async fn read(
+    path: String,
+    granted: Option<Vec<String>>,
+) -> Result<String, SecretReadError> {
     let reading = tokio::task::spawn_blocking(move || {
         let real = canonicalize(path)?;
         let is_within = |folder: &String| canonicalize(folder).is_ok_and(|it| real.starts_with(it));
@@ -23,5 +27,5 @@ pub(super) async fn read(path: String, granted: Option<Vec<String>>) -> Result<S
         File::open(real)?.take(SECRET_FILE_BYTES).read_to_string(&mut text)?;
         Ok(text)
     });
-    reading.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+    reading.await.map_err(SecretReadError::io)?.map_err(SecretReadError::io)
 }

@@ -4,11 +4,13 @@
 
 mod aws;
 mod aws_role;
+mod error;
 mod file;
 mod owners;
 mod settings;
 mod vault;
 
+pub use error::SecretReadError;
 pub use owners::{RenewError, renew_owners};
 pub use settings::{load_settings, read_settings};
 
@@ -26,21 +28,21 @@ use tokio::sync::OnceCell;
 use uuid::Uuid;
 
 /// The value of each source, or why it has none.
-pub type SourceValues = BTreeMap<SecretSource, Result<String, String>>;
+pub type SourceValues = BTreeMap<SecretSource, Result<String, SecretReadError>>;
 
 /// Reads the managers of the operator's configuration.
 #[derive(Debug)]
 pub struct Managers {
     settings: SecretsSettings,
-    connector: Result<Connector, String>,
+    connector: Result<Connector, SecretReadError>,
     /// They last an hour, so make new managers for each round.
-    role_keys: OnceCell<Result<AwsSigv4, String>>,
+    role_keys: OnceCell<Result<AwsSigv4, SecretReadError>>,
 }
 
 impl Managers {
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Self {
         let connector = Connector::new(Vec::new(), &settings.egress, roots);
-        let connector = connector.map(|it| it.for_operators_server()).map_err(|it| it.to_string());
+        let connector = connector.map(|it| it.for_operators_server()).map_err(SecretReadError::io);
         Self { settings: settings.secrets.clone(), connector, role_keys: OnceCell::new() }
     }
 
@@ -59,7 +61,7 @@ impl Managers {
             if let (None, Ok(mut late)) = (&answer, late.lock()) {
                 late.push(source.manager);
             }
-            (source, answer.unwrap_or_else(|| Err(no_answer())))
+            (source, answer.unwrap_or(Err(SecretReadError::Timeout)))
         };
         stream::iter(sources)
             .map(value)
@@ -68,16 +70,17 @@ impl Managers {
             .await
     }
 
-    async fn value(&self, organisation: Uuid, source: &SecretSource) -> Result<String, String> {
+    async fn value(
+        &self,
+        organisation: Uuid,
+        source: &SecretSource,
+    ) -> Result<String, SecretReadError> {
         let granted = self.settings.granted(organisation, source);
         if granted.is_empty() {
-            return Err(
-                "the operator's `[secrets] allow` does not list this path for your organisation"
-                    .into(),
-            );
+            return Err(SecretReadError::NotAllowed);
         }
         let value = self.read(source, Some(granted)).await?;
-        normal_value(&value).map_err(|rule| format!("its value {rule}"))
+        normal_value(&value).map_err(SecretReadError::InvalidValue)
     }
 
     /// Reads any source. A file must be within one of the `granted` paths, also after its links.
@@ -85,27 +88,24 @@ impl Managers {
         &self,
         source: &SecretSource,
         granted: Option<Vec<String>>,
-    ) -> Result<String, String> {
+    ) -> Result<String, SecretReadError> {
         if let Some(keys) = self.settings.missing(source.manager) {
-            return Err(format!("the operator's `[secrets]` needs {keys}"));
+            return Err(SecretReadError::MissingSettings(keys));
         }
-        source.select(match source.manager {
+        let content = match source.manager {
             Manager::File => file::read(source.path.clone(), granted).await?,
             Manager::Vault => vault::read(self, &source.path).await?,
             Manager::Aws => aws::read(self, &source.path).await?,
-        })
+        };
+        source.select(content).map_err(SecretReadError::SelectKey)
     }
 
     async fn send(
         &self,
         request: http::Result<http::Request<Vec<u8>>>,
-    ) -> Result<http::Response<Vec<u8>>, String> {
-        let request = request.map_err(|error| format!("no request: {error}"))?;
+    ) -> Result<http::Response<Vec<u8>>, SecretReadError> {
+        let request = request.map_err(|error| SecretReadError::InvalidRequest(error.into()))?;
         let connector = self.connector.as_ref().map_err(Clone::clone)?;
-        fetch_with(connector, request).await.map_err(|error| error.to_string())
+        fetch_with(connector, request).await.map_err(SecretReadError::io)
     }
-}
-
-fn no_answer() -> String {
-    format!("no answer within {} s", SECRET_READ.as_secs())
 }

@@ -1,6 +1,6 @@
 //! Reads a secret from the key-value engine of Vault or OpenBao, version 1 or 2.
 
-use super::{Managers, file};
+use super::{Managers, SecretReadError, file};
 use http::StatusCode;
 use hyperverge_protocol::placeholders::in_url;
 use serde::Deserialize;
@@ -13,13 +13,13 @@ struct Answer {
 }
 
 /// The fields at `path`, as a JSON object.
-pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, String> {
+pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, SecretReadError> {
     let settings = &managers.settings;
     let token = match settings.vault_token_path.as_str() {
         "" => settings.vault_token.expose().to_owned(),
         path => file::read(path.to_owned(), None)
             .await
-            .map_err(|why| format!("vault_token_path: {why}"))?,
+            .map_err(|why| why.in_token_file("vault_token_path"))?,
     };
     let path: Vec<String> = path.split('/').map(in_url).collect();
     let url = format!("{}/v1/{}", settings.vault_url.trim_end_matches('/'), path.join("/"));
@@ -51,7 +51,7 @@ pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, Stri
         StatusCode::SERVICE_UNAVAILABLE => "; it may be sealed",
         _ => "",
     };
-    Err(format!("Vault answered {}{advice}", response.status()))
+    Err(SecretReadError::VaultStatus { status: response.status(), advice })
 }
 
 /// Where a standby sends its clients. The token never goes from TLS to plain HTTP.
@@ -63,9 +63,9 @@ fn active_server(asked: &str, response: &http::Response<Vec<u8>>) -> Option<Url>
     (active.scheme() == "https" || asked.scheme() == "http").then_some(active)
 }
 
-fn fields(body: &[u8]) -> Result<String, String> {
+fn fields(body: &[u8]) -> Result<String, SecretReadError> {
     let Answer { data } =
-        serde_json::from_slice(body).map_err(|_| "the answer is not a secret of Vault")?;
+        serde_json::from_slice(body).map_err(|_| SecretReadError::InvalidVaultResponse)?;
     let is_versioned = data.get("metadata").is_some_and(|it| it.get("version").is_some());
     Ok(match data.get("data").filter(|_| is_versioned) {
         Some(inner) => inner.to_string(),

@@ -16,8 +16,9 @@ const POOLER: (&str, [&str; 3]) =
     ("08P01", ["authentication failed", "no such user", "no such database"]);
 
 /// No server accepts writes.
-#[derive(Debug)]
-pub(super) struct NoServer {
+#[derive(Debug, thiserror::Error)]
+#[error("{why}")]
+pub struct NoServer {
     /// The cause for each one.
     pub(super) why: String,
     /// How many have refused the login.
@@ -25,11 +26,7 @@ pub(super) struct NoServer {
 }
 
 /// The first server that accepts writes, or the cause for each one.
-pub async fn writable(servers: &[PgConnectOptions]) -> Result<PgConnectOptions, String> {
-    search(servers).await.map_err(|failed| failed.why)
-}
-
-pub(super) async fn search(servers: &[PgConnectOptions]) -> Result<PgConnectOptions, NoServer> {
+pub async fn writable(servers: &[PgConnectOptions]) -> Result<PgConnectOptions, NoServer> {
     let (mut causes, mut full, mut refusals) = (Vec::new(), None, 0);
     for server in servers {
         let cause = match tokio::time::timeout(POSTGRES_CONNECT, ask(server)).await {

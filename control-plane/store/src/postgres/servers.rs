@@ -6,7 +6,7 @@
 //! works, callers learn at once which one fails and why. After a refused login, the
 //! configuration is read again, because the password may have been rotated.
 
-use super::search::{NoServer, name, search, writable};
+use super::search::{NoServer, name, writable};
 use crate::StoreError;
 use crate::limits::{
     POSTGRES_ACQUIRE, POSTGRES_CONNECT, POSTGRES_CONNECTIONS, POSTGRES_LOGIN_READ, POSTGRES_LOOK,
@@ -65,7 +65,7 @@ impl Servers {
             true => StoreError::Refused(why),
             false => StoreError::NoServer(why),
         };
-        let server = search(&options).await.map_err(failed)?;
+        let server = writable(&options).await.map_err(failed)?;
         let current = Current { pool: pool(&server), number: 1, server: server.clone() };
         let servers = Self {
             options: RwLock::new(options),
@@ -114,9 +114,9 @@ impl Servers {
         {
             return Err(StoreError::NoServer(why.clone()));
         }
-        let mut found = search(&self.options()).await;
+        let mut found = writable(&self.options()).await;
         if found.as_ref().is_err_and(|it| it.refusals > 0) && self.read_login().await.is_some() {
-            found = search(&self.options()).await;
+            found = writable(&self.options()).await;
         }
         match found {
             Ok(server) => {
@@ -145,7 +145,7 @@ impl Servers {
         }
         let Current { number, server, .. } = self.read();
         if self.trusted().is_some()
-            && let Err(why) = writable(&[server]).await
+            && let Err(NoServer { why, .. }) = writable(&[server]).await
         {
             self.suspect(number);
             return Err(StoreError::NoServer(why));

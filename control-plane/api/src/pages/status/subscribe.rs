@@ -124,7 +124,7 @@ async fn subscribe(
     let until = clock::wall_ms() + link_life_ms();
     let asked = PendingSubscription { page: stored.id, address, until };
     if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
-        warn!(page = name, why, "a visitor's address was not reached");
+        warn!(page = name, why = why.to_string(), "a visitor's address was not reached");
         let why = "We could not reach this address. Try again later.";
         return Ok(refused(StatusCode::BAD_GATEWAY, why));
     }

@@ -79,8 +79,7 @@ fn format(request: ImportRequest) -> Result<Format, Refusal> {
         }),
         ImportFormat::Openapi => {
             let base_url = given(request.base_url).as_deref().map(openapi::base_url).transpose();
-            let base_url =
-                base_url.map_err(|why| Refusal::new("base_url", why.trim_start_matches("it ")))?;
+            let base_url = base_url.map_err(|why| Refusal::new("base_url", why.to_string()))?;
             let credentials = given(request.credentials);
             Format::Openapi(openapi::Options {
                 base_url,

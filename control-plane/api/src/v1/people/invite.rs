@@ -66,7 +66,10 @@ pub(super) async fn invite(
     );
     let subject = "You are invited to HyperVerge";
     let mail = AccountMail { to: email.clone(), subject, lead, path: path.clone() };
-    let mail_error = send_account_mail(&settings, api.shared.roots(), mail).await.err();
+    let mail_error = send_account_mail(&settings, api.shared.roots(), mail)
+        .await
+        .err()
+        .map(|error| error.to_string());
     let base = settings.server.public_url.trim_end_matches('/');
     let invitation = types::Invitation {
         email,

@@ -130,9 +130,10 @@ fn new_value(
     values: &SourceValues,
     now: i64,
 ) -> Result<Option<String>, FieldProblem> {
-    let source = change.source.as_ref().unwrap_or(&row.source).as_deref().map(str::parse);
-    let source: Option<SecretSource> =
-        source.transpose().map_err(|rule| FieldProblem::new("source", rule))?;
+    let source =
+        change.source.as_ref().unwrap_or(&row.source).as_deref().map(str::parse::<SecretSource>);
+    let source =
+        source.transpose().map_err(|rule| FieldProblem::new("source", rule.to_string()))?;
     let text = source.as_ref().map(ToString::to_string);
     let is_moved = text != row.source;
     if is_moved {
@@ -151,7 +152,7 @@ fn new_value(
             None => Err(refused("source", "can only be set by an admin")),
         },
         (None, Some(value)) => {
-            normal_value(value).map(Some).map_err(|rule| refused("value", &rule))
+            normal_value(value).map(Some).map_err(|rule| refused("value", &rule.to_string()))
         }
         (None, None) if row.sealed_value.is_empty() => {
             Err(refused("value", "must be the secret itself, or give a `source`"))

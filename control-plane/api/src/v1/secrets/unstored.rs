@@ -28,7 +28,7 @@ pub(in crate::v1) async fn unstored(
         let fetched = source.and_then(|it| read.get(&it.parse().ok()?).cloned()).transpose();
         let fetched = fetched.map_err(|why| refused("source", format!("cannot be read: {why}")))?;
         let Some(value) = value.filter(|value| value != MARKER).or(fetched) else { continue };
-        let value = normal_value(&value).map_err(|rule| refused("value", rule))?;
+        let value = normal_value(&value).map_err(|rule| refused("value", rule.to_string()))?;
         let first =
             |problems: Vec<FieldProblem>| problems.into_iter().take(1).map(|it| it.rule).collect();
         let hosts = normal_hosts(&hosts).map_err(|problems| refused("hosts", first(problems)))?;

@@ -61,14 +61,14 @@ pub fn is_name(name: &str) -> bool {
 }
 
 /// A value without the line end that files and `echo` add, or the rule that it breaks.
-pub fn normal_value(value: &str) -> Result<String, String> {
+pub fn normal_value(value: &str) -> Result<String, SecretValueError> {
     let value = value.strip_prefix('\u{feff}').unwrap_or(value).trim_end_matches(['\r', '\n']);
     if value.trim().is_empty() || value.len() > VALUE_BYTES {
-        return Err(format!("must be 1 to {VALUE_BYTES} bytes"));
+        return Err(SecretValueError::InvalidLength);
     }
     // An agent would take them for its own placeholders.
     if value.contains("{{") || value.contains(MARKER) {
-        return Err(format!("must not contain `{{{{` or `{MARKER}`"));
+        return Err(SecretValueError::ContainsPlaceholder);
     }
     Ok(value.to_owned())
 }
@@ -161,4 +161,13 @@ pub(crate) fn unfit(problem: &FieldProblem) -> FieldProblem {
     let is_token = problem.field.ends_with("auth.bearer");
     let why = if is_token { format!(", which {}", problem.rule) } else { String::new() };
     FieldProblem::new(&problem.field, format!("cannot take the value of its secret{why}"))
+}
+
+/// The reason a string can't be used as the value of a named secret.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum SecretValueError {
+    #[error("must be 1 to {VALUE_BYTES} bytes")]
+    InvalidLength,
+    #[error("must not contain `{{{{` or `{MARKER}`")]
+    ContainsPlaceholder,
 }

@@ -63,7 +63,7 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
             mail.into_iter().for_each(|mail| send_account_mail_later(shared, mail));
             return Ok(());
         }
-        Err(error) => return failed(error),
+        Err(error) => return failed(error.to_string()),
     };
     // The old token may be used up, so store the next one before anything else can fail.
     if let Some(next) = answer.refresh_token() {
@@ -75,7 +75,7 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
     }
     let claims = match provider.refreshed_claims(&answer, &identity.subject).await {
         Ok(claims) => claims,
-        Err(error) => return failed(error),
+        Err(error) => return failed(error.to_string()),
     };
     let Some((mut tx, user, identity)) = lock(shared, &identity).await? else { return Ok(()) };
     let present = Membership { role: user.role, source: identity.role_source };

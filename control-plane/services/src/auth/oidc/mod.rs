@@ -11,12 +11,14 @@
 //! `hyperverge_control_core::people` decides.
 
 pub mod daily;
+mod error;
 mod linking;
 mod provider;
 mod sign_in;
 mod standing;
 mod statement;
 
+pub use error::OidcError;
 pub use linking::link_subject;
 pub use provider::{Journey, Provider};
 pub use sign_in::{Arrival, sign_in};

@@ -1,5 +1,6 @@
 //! Finds the provider's endpoints, sends a person there, and takes their code when they return.
 
+use super::OidcError;
 use super::statement::Statement;
 use crate::limits::JOURNEY;
 use crate::notify::{FetchError, fetch};
@@ -60,13 +61,13 @@ pub(super) fn http_client(
 
 impl Provider {
     /// Asks the configured provider for its endpoints and keys. Logs a failure.
-    pub async fn discover(shared: &Arc<Shared>) -> Result<Self, String> {
+    pub async fn discover(shared: &Arc<Shared>) -> Result<Self, OidcError> {
         let all = shared.settings();
         let settings = all.oidc.clone();
         let failed = |error: &dyn std::error::Error| {
             let error = chain(error);
             warn!(issuer = settings.issuer, error, "discovery of the sign-in provider failed");
-            format!("the sign-in provider: {error}")
+            OidcError::Discovery(error)
         };
         let issuer = IssuerUrl::new(settings.issuer.clone()).map_err(|error| failed(&error))?;
         let metadata =
@@ -109,15 +110,14 @@ impl Provider {
     }
 
     /// Finishes the sign-in of the person who returns with `code`.
-    pub async fn finish(&self, journey: &Journey, code: String) -> Result<Statement, String> {
+    pub async fn finish(&self, journey: &Journey, code: String) -> Result<Statement, OidcError> {
         let request = self
             .client
-            .exchange_code(AuthorizationCode::new(code))
-            .map_err(|error| error.to_string())?
+            .exchange_code(AuthorizationCode::new(code))?
             .set_pkce_verifier(PkceCodeVerifier::new(journey.verifier.clone()));
         let answer = request.request_async(&http_client(self.shared.clone())).await;
-        let answer = answer.map_err(|error| chain(&error))?;
-        let token = answer.id_token().ok_or("the sign-in provider sent no ID token")?;
+        let answer = answer.map_err(|error| OidcError::TokenRequest(chain(&error)))?;
+        let token = answer.id_token().ok_or(OidcError::MissingIdToken)?;
         let (subject, claims) = self.verify(token, &Nonce::new(journey.nonce.clone()))?;
         let claims = self.complete(&answer, &subject, Some(claims)).await;
         let refresh_token = answer.refresh_token().map(|token| token.secret().clone());

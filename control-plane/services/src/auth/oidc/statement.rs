@@ -1,5 +1,6 @@
 //! Collects what the provider says of a person: from the ID token, from UserInfo, and at a refresh.
 
+use super::OidcError;
 use super::linking::is_subject;
 use super::provider::{Provider, http_client};
 use crate::limits::CONFIRMED_FOR_MS;
@@ -36,19 +37,19 @@ impl Provider {
         &self,
         token: &CoreIdToken,
         nonce: impl NonceVerifier,
-    ) -> Result<(String, Value), String> {
+    ) -> Result<(String, Value), OidcError> {
         let verifier = self.client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
-        let claims = token.claims(&verifier, nonce).map_err(|error| chain(&error))?;
+        let claims = token
+            .claims(&verifier, nonce)
+            .map_err(|error| OidcError::InvalidIdToken(chain(&error)))?;
         let is_ours =
             claims.authorized_party().is_some_and(|party| party == self.client.client_id());
         if claims.audiences().len() > 1 && !is_ours {
-            return Err(
-                "the ID token has several audiences, and its `azp` is not our client".into()
-            );
+            return Err(OidcError::WrongAuthorizedParty);
         }
         let subject = claims.subject().as_str();
         if !is_subject(subject) {
-            return Err("the ID token has no usable `sub`".into());
+            return Err(OidcError::InvalidSubject);
         }
         Ok((subject.to_owned(), payload(&token.to_string())))
     }
@@ -72,7 +73,7 @@ impl Provider {
             match self.user_info(url.as_str(), answer.access_token().secret(), subject).await {
                 Ok(info) => sources.push(info),
                 Err(error) => {
-                    warn!(error, "UserInfo of the sign-in provider failed");
+                    warn!(error = error.to_string(), "UserInfo of the sign-in provider failed");
                     is_complete = false;
                 }
             }
@@ -86,28 +87,30 @@ impl Provider {
         url: &str,
         access_token: &str,
         subject: &str,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, OidcError> {
         let request = http::Request::get(url)
             .header(http::header::AUTHORIZATION, format!("Bearer {access_token}"))
             .header(http::header::ACCEPT, "application/json");
-        let request = request.body(Vec::new()).map_err(|error| error.to_string())?;
-        let answer = fetch(&self.shared, request).await.map_err(|error| error.to_string())?;
+        let request = request.body(Vec::new())?;
+        let answer = fetch(&self.shared, request).await?;
         if !answer.status().is_success() {
-            return Err(format!("it answered {}", answer.status()));
+            return Err(OidcError::UserInfoStatus(answer.status()));
         }
-        let info: Value = serde_json::from_slice(answer.body())
-            .map_err(|_| "its answer is not JSON; turn off signed UserInfo")?;
+        let info: Value =
+            serde_json::from_slice(answer.body()).map_err(|_| OidcError::UserInfoNotJson)?;
         match info["sub"] == subject {
             true => Ok(info),
-            false => Err("it describes another subject".to_owned()),
+            false => Err(OidcError::UserInfoSubjectMismatch),
         }
     }
 
     /// Uses a refresh token. `None` if the provider refuses the person.
-    pub(super) async fn refresh(&self, token: String) -> Result<Option<CoreTokenResponse>, String> {
+    pub(super) async fn refresh(
+        &self,
+        token: String,
+    ) -> Result<Option<CoreTokenResponse>, OidcError> {
         let token = RefreshToken::new(token);
-        let request =
-            self.client.exchange_refresh_token(&token).map_err(|error| error.to_string())?;
+        let request = self.client.exchange_refresh_token(&token)?;
         match request.request_async(&http_client(self.shared.clone())).await {
             Ok(answer) => Ok(Some(answer)),
             Err(RequestTokenError::ServerResponse(error))
@@ -118,7 +121,7 @@ impl Provider {
             {
                 Ok(None)
             }
-            Err(error) => Err(chain(&error)),
+            Err(error) => Err(OidcError::TokenRequest(chain(&error))),
         }
     }
 
@@ -127,11 +130,11 @@ impl Provider {
         &self,
         answer: &CoreTokenResponse,
         subject: &str,
-    ) -> Result<Claims, String> {
+    ) -> Result<Claims, OidcError> {
         let any_nonce = |_: Option<&Nonce>| Ok(());
         let verified = answer.id_token().map(|token| self.verify(token, any_nonce)).transpose()?;
         if verified.as_ref().is_some_and(|(theirs, _)| theirs != subject) {
-            return Err("the ID token describes another subject".to_owned());
+            return Err(OidcError::IdTokenSubjectMismatch);
         }
         Ok(self.complete(answer, subject, verified.map(|(_, claims)| claims)).await)
     }

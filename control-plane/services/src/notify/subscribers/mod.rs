@@ -33,20 +33,18 @@ pub async fn ask(
     page: &StatusPage,
     kind: SubscriberKind,
     asked: &PendingSubscription,
-) -> Result<(), String> {
-    let senders = for_visitors(shared).map_err(|error| error.to_string())?;
-    if kind == SubscriberKind::Email
-        && !take_mail(shared).await.map_err(|error| error_chain(&error))?
-    {
-        return Err("too many mails were sent; try again later".to_owned());
+) -> Result<(), SubscribeError> {
+    let senders = for_visitors(shared)?;
+    if kind == SubscriberKind::Email && !take_mail(shared).await.map_err(SubscribeError::Store)? {
+        return Err(SubscribeError::RateLimited);
     }
     let sending = ToSubscriber::question(shared, page, kind, asked).send(&senders);
     let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
         Ok(result) => result.error().unwrap_or_default().to_owned(),
-        Err(_) => "no answer in time".to_owned(),
+        Err(_) => return Err(SubscribeError::Timeout),
     };
-    Err(one_line(&why, DELIVERY_ERROR_CHARS))
+    Err(SubscribeError::Delivery(one_line(&why, DELIVERY_ERROR_CHARS)))
 }
 
 /// Whether the budget has a mail left, which is then spent.
@@ -118,4 +116,19 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
         shared.wake.tell_subscribers();
     }
     Ok(())
+}
+
+/// The reason a confirmation request was not delivered to a new subscriber.
+#[derive(Debug, thiserror::Error)]
+pub enum SubscribeError {
+    #[error(transparent)]
+    Setup(#[from] super::NotifyError),
+    #[error("{}", error_chain(.0))]
+    Store(StoreError),
+    #[error("too many mails were sent; try again later")]
+    RateLimited,
+    #[error("no answer in time")]
+    Timeout,
+    #[error("{0}")]
+    Delivery(String),
 }

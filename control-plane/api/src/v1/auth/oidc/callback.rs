@@ -79,11 +79,11 @@ async fn finish(
     };
     let asking = async {
         let provider = Provider::discover(&api.shared).await?;
-        Ok((provider.finish(&journey, code).await?, provider.settings))
+        Ok::<_, oidc::OidcError>((provider.finish(&journey, code).await?, provider.settings))
     };
     let (statement, settings) = match asking.await {
         Ok(answer) => answer,
-        Err(why) => return Ok(Err(why)),
+        Err(why) => return Ok(Err(why.to_string())),
     };
     let mut tx = api.shared.store.begin().await?;
     let Some(organisation) = oidc::organisation(&mut tx, &settings).await? else {

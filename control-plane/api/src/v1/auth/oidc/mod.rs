@@ -61,7 +61,9 @@ pub(in crate::v1) async fn begin_journey(
     api: &Api,
     linking: Option<(Uuid, Uuid, Uuid)>,
 ) -> Result<(HeaderMap, String), Problem> {
-    let provider = Provider::discover(&api.shared).await.map_err(Problem::unavailable)?;
+    let provider = Provider::discover(&api.shared)
+        .await
+        .map_err(|error| Problem::unavailable(error.to_string()))?;
     let (url, mut journey) = provider.begin();
     journey.linking = linking;
     let journey = serde_json::to_vec(&journey).map_err(Problem::internal)?;
