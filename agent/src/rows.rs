@@ -4,7 +4,7 @@ use bytes::Bytes;
 use hyperverge_agent_core::schedule::BurstCheck;
 use hyperverge_protocol::limits::{MESSAGE_BYTES, SAMPLE_BYTES};
 use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason};
-use hyperverge_protocol::redaction::redact_row;
+use hyperverge_protocol::redaction::{redact_failed_row, redact_row};
 use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::{self, ResultRow};
 use std::fmt::Write;
@@ -26,9 +26,10 @@ pub struct Timing {
 }
 
 /// Makes the row of a finished check.
-pub fn row(timing: Timing, seen: Observation, trace_seed: Option<TraceSeed>) -> ResultRow {
+pub fn row(timing: Timing, mut seen: Observation, trace_seed: Option<TraceSeed>) -> ResultRow {
     let Timing { monitor, revision, slot, due_us, burst, started_us, ended_us } = timing;
     let burst_id = burst.map(|check| Bytes::copy_from_slice(check.id.as_bytes()));
+    let failure = (seen.outcome != Outcome::Ok).then(|| seen.take_message());
     let mut sample = seen.sample;
     sample.truncate(SAMPLE_BYTES);
     let mut details = seen.details.map(|details| details.to_wire());
@@ -56,7 +57,10 @@ pub fn row(timing: Timing, seen: Observation, trace_seed: Option<TraceSeed>) -> 
         body_bytes: seen.body_bytes,
         details,
     };
-    redact_row(&mut row);
+    match failure {
+        Some(message) => redact_failed_row(&mut row, message),
+        None => redact_row(&mut row),
+    }
     row
 }
 

@@ -110,6 +110,8 @@ pub const DETAIL_ANSWERS: usize = 32;
 pub const DETAIL_TEXT_BYTES: usize = 255;
 /// Encoded details of one result.
 pub const DETAILS_BYTES: usize = 16 * 1024;
+/// Maximum size of a result's failure details, encoded as JSON.
+pub const FAILURE_DETAILS_BYTES: usize = 2 * 1024;
 /// Echo requests of one check.
 pub const PACKETS: u8 = 100;
 /// The shortest and longest time from one echo request to the next.

@@ -6,17 +6,19 @@
 mod details;
 mod headers;
 mod measurements;
-mod node;
+pub(crate) mod node;
 mod steps;
 
+use crate::failure::{FailureMessage, MessageMetadata};
 use crate::probes::ReasonInfo;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
+pub use crate::legacy::node_of;
 pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFacts};
 pub use headers::AnswerHeader;
 pub use measurements::Measurements;
-pub use node::{node_of, with_node};
+pub use node::with_node;
 pub use steps::StepResult;
 
 /// How one check ended.
@@ -174,6 +176,8 @@ pub struct Observation {
     pub reason: Option<Reason>,
     /// One sentence for people, at most [`crate::limits::MESSAGE_BYTES`], no secrets.
     pub message: String,
+    /// The failure details behind `message`. Use [`Self::set_message`] to update both fields.
+    pub metadata: Option<Box<MessageMetadata>>,
     pub phases: Phases,
     /// The address that the check reached, or tried last.
     pub address: Option<std::net::SocketAddr>,
@@ -210,12 +214,27 @@ impl Observation {
         self.details.get_or_insert_default()
     }
 
+    /// Removes and returns the message with its metadata.
+    pub fn take_message(&mut self) -> FailureMessage {
+        FailureMessage {
+            text: std::mem::take(&mut self.message),
+            metadata: self.metadata.take().unwrap_or_default(),
+        }
+    }
+
+    /// Replaces the message and its metadata.
+    pub fn set_message(&mut self, message: FailureMessage) {
+        self.message = message.text;
+        self.metadata = Some(message.metadata);
+    }
+
     /// An observation with nothing but outcome, reason and message.
     pub fn bare(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self {
         Self {
             outcome,
             reason,
             message: message.into(),
+            metadata: None,
             phases: Phases::default(),
             address: None,
             status: None,

@@ -55,7 +55,7 @@ pub async fn connect(
     deadline: &mut Deadline<'_>,
 ) -> Result<Connected, ConnectFailure> {
     if let Err(rule) = egress.judge_all(addresses) {
-        let failure = Failure::policy(Reason::PolicyAddress, rule.to_string());
+        let failure = Failure::policy(Reason::PolicyAddress, &rule);
         return Err(ConnectFailure { failure, address: None });
     }
     let began = clock::monotonic();

@@ -62,5 +62,5 @@ fn destination(context: &ProbeContext, spec: &MonitorSpec) -> Result<Destination
     let unreadable = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
     let host = parse_endpoint(&spec.asked_host()).map_err(|rule| unreadable(rule.to_string()))?;
     let allowed = context.0.egress.judge_url_host(&host.url);
-    allowed.map_err(|rule| Failure::policy(Reason::PolicyAddress, rule.to_string()))
+    allowed.map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))
 }

@@ -7,7 +7,7 @@ use super::limits;
 use super::tls::TlsOptionsError;
 use hyperverge_agent_core::judge::Judgement;
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::limits::MESSAGE_BYTES;
+use hyperverge_protocol::failure::{Context, FailureMessage, MessageMetadata};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use rustix::io::Errno;
 use std::io;
@@ -19,34 +19,35 @@ pub struct Failure {
     pub outcome: Outcome,
     pub reason: Reason,
     pub message: String,
+    /// The failure details behind `message`. Use [`Self::map_message`] to update both fields.
+    pub metadata: Box<MessageMetadata>,
     /// Whether the check did not reach its target; see [`before_target`](Self::before_target).
     pub before_target: bool,
 }
 
 impl Failure {
-    fn new(outcome: Outcome, reason: Reason, message: impl Into<String>) -> Self {
-        let mut message = message.into();
-        message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
-        Self { outcome, reason, message, before_target: false }
+    fn new(outcome: Outcome, reason: Reason, message: impl Into<FailureMessage>) -> Self {
+        let FailureMessage { text: message, metadata } = message.into().truncated();
+        Self { outcome, reason, message, metadata, before_target: false }
     }
 
     /// The target did not meet the expectations.
-    pub fn target(reason: Reason, message: impl Into<String>) -> Self {
+    pub fn target(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Fail, reason, message)
     }
 
     /// The target exceeded a soft limit.
-    pub fn degraded(reason: Reason, message: impl Into<String>) -> Self {
+    pub fn degraded(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Degraded, reason, message)
     }
 
     /// The policy of this host forbids the check.
-    pub fn policy(reason: Reason, message: impl Into<String>) -> Self {
+    pub fn policy(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Policy, reason, message)
     }
 
     /// This agent cannot make the check.
-    pub fn unsupported(reason: Reason, message: impl Into<String>) -> Self {
+    pub fn unsupported(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Unsupported, reason, message)
     }
 
@@ -59,14 +60,33 @@ impl Failure {
     /// Puts `place` before the message.
     #[must_use]
     pub fn named(self, place: &str) -> Self {
-        let named = Self::new(self.outcome, self.reason, format!("{place}{}", self.message));
-        Self { before_target: self.before_target, ..named }
+        self.map_message(|message| message.prepend(place))
     }
 
     /// Puts `text` after the message.
     #[must_use]
     pub fn followed_by(self, text: &str) -> Self {
-        Self { message: text.to_owned(), ..self.clone() }.named(&self.message)
+        self.map_message(|message| message.append(text))
+    }
+
+    /// Records which part of the check failed.
+    #[must_use]
+    pub fn with_context(self, context: Context) -> Self {
+        self.map_message(|message| message.with_context(context))
+    }
+
+    /// Edits the message together with its metadata.
+    #[must_use]
+    pub fn map_message(self, edit: impl FnOnce(FailureMessage) -> FailureMessage) -> Self {
+        Self {
+            before_target: self.before_target,
+            ..Self::new(self.outcome, self.reason, edit(self.into_message()))
+        }
+    }
+
+    /// Returns the message with its metadata, for use in another failure.
+    pub fn into_message(self) -> FailureMessage {
+        FailureMessage { text: self.message, metadata: self.metadata }
     }
 
     /// A failure of this host's operating system, if `error` is one. Missing descriptors, ports,
@@ -103,12 +123,15 @@ impl Failure {
     pub fn end(self, seen: &mut Observation) {
         seen.outcome = self.outcome;
         seen.reason = Some(self.reason);
-        seen.message = self.message;
+        seen.set_message(self.into_message());
     }
 
     /// Makes an observation without measurements.
     pub fn bare(self) -> Observation {
-        Observation::bare(self.outcome, Some(self.reason), self.message)
+        Observation {
+            metadata: Some(self.metadata),
+            ..Observation::bare(self.outcome, Some(self.reason), self.message)
+        }
     }
 
     /// The result of an inverted check, whose target is expected to fail. `None` is the expected
@@ -149,7 +172,8 @@ pub fn ignore_if_suspended(judged: Result<(), Failure>, slept: Duration) -> Resu
 
 impl From<Judgement> for Failure {
     fn from(judgement: Judgement) -> Self {
-        Self::new(judgement.outcome, judgement.reason, judgement.message)
+        let message = FailureMessage { text: judgement.message, metadata: judgement.metadata };
+        Self::new(judgement.outcome, judgement.reason, message)
     }
 }
 
@@ -163,6 +187,7 @@ impl From<TlsOptionsError> for Failure {
 mod tests {
     use super::*;
     use crate::clock::{self, Moment};
+    use hyperverge_protocol::limits::MESSAGE_BYTES;
 
     #[test]
     fn what_this_host_lacks_is_never_the_targets_fault() {

@@ -117,7 +117,7 @@ impl NtpProbe {
         facts.add(&ntp::ROUND_TRIP, Number(reading.round_trip_us));
         facts.add(&ntp::STRATUM, Number(reading.stratum.into()));
         facts.add(&ntp::REFERENCE, Text(reading.reference.clone()));
-        let exceeded = |limits: &NtpLimits| limits.exceeded(reading.offset_us, reading.stratum);
+        let exceeded = |limits: &NtpLimits| limits.violation(reading.offset_us, reading.stratum);
         if let Some((reason, message)) = exceeded(&self.options.expect) {
             return Err(Failure::target(reason, message));
         }

@@ -11,6 +11,7 @@ use super::failure::Failure;
 use super::{lookup, own_servers};
 use crate::clock;
 use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy};
+use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::monitor::{Family, NetworkOptions};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use std::borrow::Cow;
@@ -144,7 +145,7 @@ impl Route {
 fn refused(looked_up: Option<&str>, rule: &AddressRule) -> Failure {
     match looked_up {
         Some(name) => refused_name(name, rule),
-        None => Failure::policy(Reason::PolicyAddress, rule.to_string()),
+        None => Failure::policy(Reason::PolicyAddress, rule),
     }
 }
 
@@ -153,6 +154,7 @@ pub(super) fn refused_name(name: &str, rule: &AddressRule) -> Failure {
     tracing::debug!(name, %rule, "a check is refused by the egress policy");
     let message =
         format!("{name} resolves to an address that this agent's host does not allow ([egress])");
+    let message = FailureMessage::from(message).with_blocked_destination(name);
     Failure::policy(Reason::PolicyAddress, message)
 }
 

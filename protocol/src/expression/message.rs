@@ -7,6 +7,7 @@ use super::node::Node;
 use super::times::duration_text;
 use super::value::{Map, Value};
 use crate::date::rfc3339;
+use crate::failure::FailureMessage;
 use crate::redaction::excerpt;
 
 /// Characters of an expression in a message, and of a value.
@@ -16,27 +17,33 @@ const VALUE_CHARS: usize = 60;
 const VALUES: usize = 4;
 
 /// `response.json().status == "ok"` is false: response.json().status is "degraded".
-pub(super) fn is_false(source: &str, root: &Node, facts: &Facts<'_>) -> String {
-    let mut message = format!("`{}` is false", excerpt(source, SOURCE_CHARS));
+pub(super) fn is_false(source: &str, root: &Node, facts: &Facts<'_>) -> FailureMessage {
+    let mut message =
+        FailureMessage::assertion(format!("`{}` is false", excerpt(source, SOURCE_CHARS)));
     let mut named = Vec::new();
     paths(root, &mut named);
     let mut before = ": ";
     for (path, node) in named.into_iter().take(VALUES) {
-        let value = match evaluate(node, facts) {
-            Ok(value) => describe(&value, node),
+        let label = format!("{before}{path} is ");
+        message = match evaluate(node, facts) {
+            Ok(Value::Text(text)) if node.fixed_path().is_none_or(|fact| fact.is_shown()) => {
+                let value = excerpt(text.as_str(), VALUE_CHARS);
+                message.append(&label).append("\"").append_value(&path, &value).append("\"")
+            }
+            Ok(value) => message.append(&label).append(&describe(&value)),
             Err(Error::TooCostly(_)) => break,
-            Err(_) => "not there".to_owned(),
+            Err(_) => message.append(&label).append("not there"),
         };
-        message.push_str(&format!("{before}{path} is {value}"));
         before = ", ";
     }
     message
 }
 
 /// `response.json().status == "ok"` has no value: response.json().status is not there.
-pub(super) fn has_no_value(source: &str, error: &Error) -> String {
+pub(super) fn has_no_value(source: &str, error: &Error) -> FailureMessage {
     let error = error.to_string();
-    format!("`{}` has no value: {}", excerpt(source, SOURCE_CHARS), excerpt(&error, SOURCE_CHARS))
+    FailureMessage::trusted(format!("`{}` has no value: ", excerpt(source, SOURCE_CHARS)))
+        .append(&excerpt(&error, SOURCE_CHARS))
 }
 
 /// Finds the names whose value is known without evaluation, in their longest form and once each.
@@ -53,7 +60,7 @@ fn paths<'n>(node: &'n Node, found: &mut Vec<(String, &'n Node)>) {
     }
 }
 
-fn describe(value: &Value<'_>, node: &Node) -> String {
+fn describe(value: &Value<'_>) -> String {
     match value {
         Value::Null => "null".to_owned(),
         Value::Bool(value) => value.to_string(),
@@ -62,10 +69,7 @@ fn describe(value: &Value<'_>, node: &Node) -> String {
         Value::Double(value) => format!("{}", (value * 1e6).round() / 1e6),
         Value::Time(ms) => rfc3339(*ms),
         Value::Duration(ms) => duration_text(*ms),
-        Value::Text(text) if node.fixed_path().is_some_and(|fact| !fact.is_shown()) => {
-            format!("a text of {} bytes", text.as_str().len())
-        }
-        Value::Text(text) => format!("\"{}\"", excerpt(text.as_str(), VALUE_CHARS)),
+        Value::Text(text) => format!("a text of {} bytes", text.as_str().len()),
         Value::List(list) => format!("a list of {}", list.len()),
         Value::Map(Map::Headers(headers)) => format!("{} headers", headers.len()),
         Value::Map(map) => format!("an object of {} fields", map.len()),

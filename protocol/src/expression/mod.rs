@@ -29,6 +29,7 @@ mod texts;
 mod times;
 mod value;
 
+use crate::failure::FailureMessage;
 use crate::limits::{
     ASSERTION_BYTES, ASSERTION_DEPTH, ASSERTION_LOOPS, ASSERTION_NESTING, ASSERTION_NODES,
     ASSERTION_STACK_BYTES,
@@ -157,6 +158,11 @@ impl Expression {
     /// Checks that the expression is true. Otherwise returns a message with the values that it
     /// read.
     pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> {
+        self.verify(facts).map_err(|message| message.text)
+    }
+
+    /// Like [`Self::judge`], but the error records which parts of its text need redacting.
+    pub fn verify(&self, facts: &Facts<'_>) -> Result<(), FailureMessage> {
         match evaluate::evaluate(&self.root, facts) {
             Ok(Value::Bool(true)) => Ok(()),
             Ok(Value::Bool(false)) => Err(message::is_false(&self.source, &self.root, facts)),
@@ -181,7 +187,7 @@ impl Expression {
             Ok(other) => {
                 Err(format!("`{}` is {}, not a text or a number", self.source, other.sort()))
             }
-            Err(error) => Err(message::has_no_value(&self.source, &error)),
+            Err(error) => Err(message::has_no_value(&self.source, &error).text),
         }
     }
 

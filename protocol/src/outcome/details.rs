@@ -176,6 +176,7 @@ impl Details {
             }),
             facts: self.facts.to_wire(),
             trace_seed: 0,
+            failure_json: bytes::Bytes::new(),
             measurements: self.measurements.to_wire(),
             steps: self.steps.iter().map(StepResult::to_wire).collect(),
             failed_addresses: (self.failed_addresses.iter().take(ADDRESSES).cloned())

@@ -1,6 +1,6 @@
 //! The server that answered a failed check, by `http.node_header`. It ends the result's message.
 
-use crate::limits::MESSAGE_BYTES;
+use crate::failure::FailureMessage;
 
 const MARK: &str = "; answered by ";
 /// The longest value that is shown in full.
@@ -8,19 +8,21 @@ const NODE_BYTES: usize = 80;
 
 /// `answered 502, expected 200-299; answered by web-3`.
 pub fn with_node(message: &str, node: &str) -> String {
-    let node: String = node.trim().chars().filter(|c| !c.is_control()).collect();
-    let node = shortened(&node, NODE_BYTES);
-    format!("{}{MARK}{node}", shortened(message, MESSAGE_BYTES - MARK.len() - node.len()))
+    FailureMessage::from(message).with_node(node).text
 }
 
-/// The server that [`with_node`] named.
-pub fn node_of(message: &str) -> Option<&str> {
-    let (_, node) = message.rsplit_once(MARK)?;
-    (1..=NODE_BYTES).contains(&node.len()).then_some(node)
+/// Converts a header value to a printable server name of limited length.
+pub(crate) fn node_name(node: &str) -> String {
+    let node: String = node.trim().chars().filter(|c| !c.is_control()).collect();
+    shortened(&node, NODE_BYTES)
+}
+
+pub(crate) fn node_suffix(node: &str) -> String {
+    format!("{MARK}{node}")
 }
 
 /// The ellipsis marks the cut, so that the beginning of a secret before it is redacted.
-fn shortened(text: &str, bytes: usize) -> String {
+pub(crate) fn shortened(text: &str, bytes: usize) -> String {
     match text.len() <= bytes {
         true => text.to_owned(),
         false => format!("{}…", &text[..text.floor_char_boundary(bytes - '…'.len_utf8())]),
@@ -30,6 +32,8 @@ fn shortened(text: &str, bytes: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::legacy::node_of;
+    use crate::limits::MESSAGE_BYTES;
 
     #[test]
     fn node_survives_a_long_message() {

@@ -2,6 +2,7 @@
 
 use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
 use crate::duration::Span;
+use crate::failure::{FailureMessage, Observed};
 use crate::monitor::{MonitorSpec, Problems, is_default};
 use crate::outcome::Reason;
 use serde::{Deserialize, Serialize};
@@ -86,17 +87,20 @@ pub struct NtpLimits {
 impl NtpLimits {
     /// The first limit that the server exceeds, with a message for people.
     pub fn exceeded(&self, offset_us: i64, stratum: u8) -> Option<(Reason, String)> {
+        self.violation(offset_us, stratum).map(|(reason, message)| (reason, message.text))
+    }
+
+    /// Like [`Self::exceeded`], but includes the failure details.
+    pub fn violation(&self, offset_us: i64, stratum: u8) -> Option<(Reason, FailureMessage)> {
         let offset = Duration::from_micros(offset_us.unsigned_abs());
         if let Some(limit) = self.offset.filter(|limit| offset > limit.0) {
-            let side = if offset_us < 0 { "behind" } else { "ahead of" };
-            let shown = offset.as_secs_f64() * 1_000.0;
-            let message = format!(
-                "the server's clock is {shown:.1} ms {side} the agent's, expected at most {limit}"
-            );
+            let observed = Observed::ClockOffset { us: offset_us };
+            let message = FailureMessage::mismatch(observed, format!("at most {limit}"));
             return Some((Reason::Of(&TOO_FAR_OFF), message));
         }
         let limit = self.stratum.filter(|limit| stratum > *limit)?;
-        let message = format!("the server has stratum {stratum}, expected at most {limit}");
+        let message =
+            FailureMessage::mismatch(Observed::Stratum(stratum), format!("at most {limit}"));
         Some((Reason::Of(&STRATUM_TOO_HIGH), message))
     }
 }

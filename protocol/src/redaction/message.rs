@@ -1,17 +1,11 @@
 //! Hides the secrets that a target has chosen, in the message of a result.
-//!
-//! It goes by the text alone, so it also serves for stored messages and those of older agents.
 
 use super::answer::without_jwts;
 use super::answer_secrets::{is_credential, is_state};
 use super::fields::span::replaced;
 use super::fields::{names, text};
-use super::{ELLIPSIS, MASK, redact_answer};
+use super::{MASK, redact_answer};
 
-/// Comes before the values in the message of an assertion.
-const VALUES: &str = "` is false: ";
-/// Comes before each value that is a text.
-const TEXT: &str = " is \"";
 const COOKIE_ATTRIBUTES: [&str; 6] =
     ["domain", "expires", "max-age", "path", "priority", "samesite"];
 
@@ -24,36 +18,7 @@ pub struct ShownValue<'a> {
     pub is_cut: bool,
 }
 
-/// The message without secrets. `None` if it has none.
-pub fn redact_message(message: &str) -> Option<String> {
-    let shown = replace_values(message, redact_value).unwrap_or_else(|| {
-        // A message begins with the address and our explanation. The server's answer follows.
-        let start = [": ", " ("].iter().filter_map(|lead| message.find(lead)).min();
-        let (own, words) = message.split_at(start.unwrap_or(message.len()));
-        format!("{own}{}", redact_words(words))
-    });
-    (shown != message).then_some(shown)
-}
-
-/// The message of an assertion with other texts for its values. `None` for any other message.
-pub fn replace_values(message: &str, with: impl Fn(ShownValue<'_>) -> String) -> Option<String> {
-    let (expression, values) = message.split_once(VALUES)?;
-    let mut parts = values.split(TEXT);
-    let mut before = parts.next()?;
-    let mut shown = format!("{expression}{VALUES}{before}");
-    for part in parts {
-        let cut = part.find(&format!("{ELLIPSIS}\"")).map(|at| at + ELLIPSIS.len());
-        let end = cut.or_else(|| part.find("\", ")).or_else(|| part.rfind('"'));
-        let (text, rest) = part.split_at(end.unwrap_or(part.len()));
-        let path = before.rsplit(", ").next().unwrap_or(before);
-        let value = ShownValue { path, text, is_cut: cut.is_some() || end.is_none() };
-        shown.extend([TEXT, &with(value), rest]);
-        before = rest;
-    }
-    Some(shown)
-}
-
-fn redact_value(ShownValue { path, text, .. }: ShownValue<'_>) -> String {
+pub(crate) fn redact_value(ShownValue { path, text, .. }: ShownValue<'_>) -> String {
     if text.is_empty() || is_state(text) {
         text.to_owned()
     } else if path.to_ascii_lowercase().contains("set-cookie") && text.contains('=') {
@@ -78,7 +43,7 @@ fn redact_cookie(part: &str) -> String {
 }
 
 /// A sentence may go on after a word such as `token:`. So it loses only what looks like a credential.
-pub(super) fn redact_words(words: &str) -> String {
+pub(crate) fn redact_words(words: &str) -> String {
     let hide = |word: &str| {
         let bare = word.trim_matches(|c: char| !c.is_alphanumeric());
         match is_credential(bare) && !bare.contains(':') {
@@ -93,7 +58,7 @@ pub(super) fn redact_words(words: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::legacy::redact_message;
 
     #[test]
     fn assertion_loses_cookies_and_named_values() {

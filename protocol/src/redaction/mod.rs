@@ -16,14 +16,17 @@
 mod answer;
 mod answer_secrets;
 mod encodings;
+mod failure;
 pub mod fields;
 mod message;
 mod row;
 
+pub use crate::legacy::{redact_message, replace_values};
 pub use answer::redact_answer;
 pub use answer_secrets::is_credential;
-pub use message::{ShownValue, redact_message, replace_values};
-pub use row::{redact_row, redact_sample};
+pub use message::ShownValue;
+pub(crate) use message::{redact_value, redact_words};
+pub use row::{redact_failed_row, redact_row, redact_sample};
 
 use crate::limits::HEADER_BYTES;
 use memchr::memmem;
@@ -99,18 +102,28 @@ impl Redactor {
 
     /// Like [`Self::text`], for bytes.
     pub fn bytes(&self, text: &[u8], cuts: &[usize]) -> Vec<u8> {
+        self.mask_ranges(text, &self.find_secrets(text, cuts))
+    }
+
+    /// Returns the ranges that contain secrets, sorted by start. The ranges may overlap.
+    fn find_secrets(&self, text: &[u8], cuts: &[usize]) -> Vec<Range<usize>> {
         let mut found = self.pieces(text);
         for form in &self.forms {
             find(form, text, cuts, &mut found);
         }
         found.sort_unstable_by_key(|range| range.start);
+        found
+    }
+
+    /// Masks the sorted ranges in `found`, which may extend beyond `text`.
+    fn mask_ranges(&self, text: &[u8], found: &[Range<usize>]) -> Vec<u8> {
         let (mut out, mut done) = (Vec::with_capacity(text.len()), 0);
-        for range in found {
+        for range in found.iter().take_while(|range| range.start < text.len()) {
             if range.start >= done {
                 out.extend_from_slice(&text[done..range.start]);
                 out.extend_from_slice(self.mask.as_bytes());
             }
-            done = done.max(range.end);
+            done = done.max(range.end).min(text.len());
         }
         out.extend_from_slice(&text[done..]);
         out

@@ -1,17 +1,41 @@
 //! Hides the secrets that a target has chosen, in a result of any kind.
 
-use super::message::{redact_message, redact_words};
+use super::failure::redact_credentials;
+use super::message::redact_words;
 use super::{ELLIPSIS, MASK, Redactor, SHORTEST_TOKEN, answer_secrets, redact_answer};
+use crate::failure::FailureMessage;
+use crate::legacy::redact_message;
 use crate::limits::{DETAIL_TEXT_BYTES, MESSAGE_BYTES, SAMPLE_BYTES};
 use crate::wire::{ResultRow, fact};
 
 /// The agent does this before a row leaves its host. The control plane does it for older agents.
 pub fn redact_row(row: &mut ResultRow) {
+    // An agent that sends failure details has already redacted the row, and its wording is unknown.
+    if row.details.as_ref().is_none_or(|details| details.failure_json.is_empty()) {
+        redact_fields(row, None);
+    }
+}
+
+/// Redacts a failed check's row, and fills in its message and failure details from `message`.
+pub fn redact_failed_row(row: &mut ResultRow, mut message: FailureMessage) {
+    row.message.clear();
+    redact_fields(row, Some(&mut message));
+
+    let (text, details) = redact_credentials(message);
+    row.message = cut(text, MESSAGE_BYTES);
+    row.details.get_or_insert_default().failure_json = details.to_json().into();
+}
+
+/// Redacts the row. Secrets found in its sample are also masked in `failure`.
+fn redact_fields(row: &mut ResultRow, failure: Option<&mut FailureMessage>) {
     // The control plane refuses such a row, and the search would take long.
     if row.sample.len() > SAMPLE_BYTES || row.message.len() > MESSAGE_BYTES {
         return;
     }
     if let Some(copies) = copies(&row.sample) {
+        if let Some(failure) = failure {
+            copies.redact_failure(failure);
+        }
         let cuts: Vec<usize> = row.message.match_indices(ELLIPSIS).map(|(at, _)| at).collect();
         row.message = copies.text(&row.message, &cuts);
         row.sample = copies.bytes(&row.sample, &[row.sample.len()]).into();

@@ -8,6 +8,7 @@ mod patterns;
 mod rounding;
 mod work;
 
+use crate::failure::Observed;
 use crate::limits::{SCHEMA_BYTES, SCHEMA_STEPS};
 use boon::{CompileError, Compiler, SchemaIndex, Schemas, SchemeUrlLoader};
 pub(crate) use keywords::unknown_keywords;
@@ -93,16 +94,21 @@ impl Schema {
     /// Like [`Self::judge`], within `steps`, for an answer whose text has at most `bytes`. A short
     /// one is faster.
     pub fn judge_parsed(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), String> {
+        self.verify(answer, bytes, steps).map_err(|violation| violation.to_string())
+    }
+
+    /// Like [`Self::judge_parsed`], but returns a structured error.
+    pub fn verify(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), Observed> {
         let depth = self.bound.and_then(|bound| bound.depth_for(bytes));
         let Some(depth) = depth.or_else(|| self.graph.depth_of(answer, steps)) else {
-            return Err(format!(
-                "the answer is too large for the schema: given up after {steps} steps"
-            ));
+            let problem = format!("is too large for the schema: given up after {steps} steps");
+            return Err(Observed::SchemaViolation { problem });
         };
         stacker::maybe_grow(depth * work::FRAME_BYTES, work::STACK_BYTES, || {
             match self.compiled.validate(answer, self.root) {
                 Err(error) if !rounding::explains(&error) => {
-                    Err(format!("the answer breaks the schema: {}", message::of(&error)))
+                    let problem = format!("breaks the schema: {}", message::of(&error));
+                    Err(Observed::SchemaViolation { problem })
                 }
                 _ => Ok(()),
             }

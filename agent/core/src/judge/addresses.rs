@@ -1,6 +1,6 @@
 //! Joins the checks of several addresses into one result.
 
-use hyperverge_protocol::limits::MESSAGE_BYTES;
+use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::outcome::{FailedAddress, Observation, Outcome, Reason};
 use std::net::IpAddr;
 
@@ -31,15 +31,17 @@ pub fn of_addresses(mut checks: Vec<(IpAddr, Observation)>) -> Observation {
     if failed.is_empty() || all == 1 {
         return whole;
     }
-    let (count, names, first) = (failed.len(), named(&failed), &whole.message);
-    if count < all {
-        let verb = if count == 1 { "fails" } else { "fail" };
-        whole.message = format!("{count} of {all} addresses {verb} ({names}): {first}");
+    let mut message = whole.take_message();
+    if failed.len() < all {
+        let examples = failed.iter().take(NAMED).map(|entry| entry.address.clone()).collect();
+        let observed = Observed::FailedAddresses { failed: failed.len(), total: all, examples };
+        message = message.prepend(&format!("{observed}: "));
+        message.metadata.details.observed = Some(observed);
         (whole.outcome, whole.reason) = (Outcome::Degraded, Some(Reason::SomeAddresses));
     } else {
-        whole.message = format!("{first}; all {all} addresses fail ({names})");
+        message = message.append(&format!("; all {all} addresses fail ({})", named(&failed)));
     }
-    whole.message.truncate(whole.message.floor_char_boundary(MESSAGE_BYTES));
+    whole.set_message(message.truncated());
     whole.details_mut().failed_addresses = failed;
     whole
 }

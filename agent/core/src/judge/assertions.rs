@@ -2,6 +2,7 @@
 
 use super::Judgement;
 use hyperverge_protocol::expression::{Expression, Facts, Rule, Uses};
+use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::{Measurements, Reason};
 use hyperverge_protocol::problem::FieldProblem;
@@ -61,17 +62,17 @@ impl Assertions {
     }
 
     pub(super) fn must(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
-        self.expressions.iter().try_for_each(|expression| expression.judge(facts).map_err(failed))
+        self.expressions.iter().try_for_each(|expression| expression.verify(facts).map_err(failed))
     }
 
     /// Whether the assertions that read the body are true.
     pub(super) fn hold_for_body(&self, facts: &Facts<'_>) -> bool {
-        self.expressions.iter().all(|it| !it.uses().body || it.judge(facts).is_ok())
+        self.expressions.iter().all(|it| !it.uses().body || it.verify(facts).is_ok())
     }
 
     /// Fails while the step must be repeated.
     pub(super) fn until(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
-        let judged = self.until.as_ref().map_or(Ok(()), |until| until.judge(facts));
+        let judged = self.until.as_ref().map_or(Ok(()), |until| until.verify(facts));
         facts.renew_budget();
         judged.map_err(failed)
     }
@@ -93,6 +94,6 @@ impl Assertions {
     }
 }
 
-fn failed(message: String) -> Judgement {
+fn failed(message: impl Into<FailureMessage>) -> Judgement {
     Judgement::fail(Reason::Assertion, message)
 }

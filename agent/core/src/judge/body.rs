@@ -5,6 +5,7 @@
 
 use super::charset::Charset;
 use super::{Answer, Judgement, WantsBody};
+use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::limits::SAMPLE_BYTES;
 use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
@@ -80,7 +81,7 @@ impl Body {
         }
         if let Some(text) = self.without.as_ref().filter(|_| answer.found.without) {
             let message = format!("the body contains the forbidden text {}", quoted(text.needle()));
-            return Err(Judgement::fail(Reason::Body, message));
+            return Err(Judgement::fail(Reason::Body, FailureMessage::trusted(message)));
         }
         let Some((regex, source)) = &self.regex else { return Ok(()) };
         match regex.is_match(answer.body) {
@@ -88,7 +89,7 @@ impl Body {
             Ok(false) => Err(missing(answer, &format!("match {}", quoted(source.as_bytes())))),
             Err(_) => {
                 let message = "the body takes too many steps to match with the expected pattern";
-                Err(Judgement::fail(Reason::Body, message))
+                Err(Judgement::fail(Reason::Body, FailureMessage::trusted(message)))
             }
         }
     }
@@ -107,7 +108,7 @@ impl Body {
             (None, None) => return Ok(()),
         };
         let message = format!("the body was cut off, and its rest may contain {rule}{RAISE_LIMIT}");
-        Err(Judgement::degraded(Reason::BodyTooLarge, message))
+        Err(Judgement::degraded(Reason::BodyTooLarge, FailureMessage::trusted(message)))
     }
 }
 
@@ -119,11 +120,14 @@ fn quoted(text: &[u8]) -> String {
 
 fn missing(answer: &Answer<'_>, what: &str) -> Judgement {
     if !answer.cut {
-        return Judgement::fail(Reason::Body, format!("the body does not {what}"));
+        return Judgement::fail(
+            Reason::Body,
+            FailureMessage::trusted(format!("the body does not {what}")),
+        );
     }
     let message =
         format!("the body, cut off at the limit, does not {what} up to there{RAISE_LIMIT}");
-    Judgement::fail(Reason::BodyTooLarge, message)
+    Judgement::fail(Reason::BodyTooLarge, FailureMessage::trusted(message))
 }
 
 /// The texts that were found while the body arrived.

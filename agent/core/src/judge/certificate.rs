@@ -2,6 +2,7 @@
 //! it depends on, must still be valid.
 
 use super::Judgement;
+use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::monitor::{MonitorSpec, Share};
 use hyperverge_protocol::outcome::{Observation, Reason};
 
@@ -53,7 +54,7 @@ impl Certificate {
 impl AtLeast {
     /// The first rule that is broken. A missing certificate breaks them, such as that of an http
     /// check without TLS.
-    fn broken(&self, seen: &Observation, now_s: i64) -> Option<(Reason, String)> {
+    fn broken(&self, seen: &Observation, now_s: i64) -> Option<(Reason, FailureMessage)> {
         let tls = seen.details.as_ref().and_then(|details| details.tls.as_ref());
         let lifetime_s = tls.map_or(0, |tls| tls.lifetime_s);
         let left_s = |expires_s: i64| expires_s.saturating_sub(now_s);
@@ -73,7 +74,11 @@ impl AtLeast {
 
 /// Returns the message if less time is left than `leads` demand. The caller adds whose certificate
 /// it is.
-fn short(leads: Leads, left_s: Option<i64>, lifetime_s: i64) -> Option<impl Fn(&str) -> String> {
+fn short(
+    leads: Leads,
+    left_s: Option<i64>,
+    lifetime_s: i64,
+) -> Option<impl Fn(&str) -> FailureMessage> {
     let (days, share) = leads;
     let wanted = match (days, share) {
         (Some(days), _) if left_s.is_none_or(|left| left.div_euclid(DAY_S) < i64::from(days)) => {
@@ -89,14 +94,23 @@ fn short(leads: Leads, left_s: Option<i64>, lifetime_s: i64) -> Option<impl Fn(&
         _ => return None,
     };
     Some(move |whose: &str| match left_s {
-        None => "no certificate was seen, expected one that is good for longer".to_owned(),
+        None => FailureMessage::mismatch(Observed::NoCertificate, "one that is good for longer"),
         Some(left) => {
             let days = left.div_euclid(DAY_S);
-            let left = match share {
-                Some(_) if days <= 2 => format!("{} more hours", left.div_euclid(HOUR_S)),
-                _ => format!("{days} more days"),
+            let hours = left.div_euclid(HOUR_S);
+            let (observed, left) = match share {
+                Some(_) if days <= 2 => {
+                    (Observed::CertificateHoursLeft(hours), format!("{hours} more hours"))
+                }
+                _ => (Observed::CertificateDaysLeft(days), format!("{days} more days")),
             };
-            format!("the certificate{whose} is good for {left}, expected at least {wanted}")
+            if whose.is_empty() {
+                FailureMessage::mismatch(observed, format!("at least {wanted}"))
+            } else {
+                // This is too long for an alert's subject, which shows the reason instead.
+                format!("the certificate{whose} is good for {left}, expected at least {wanted}")
+                    .into()
+            }
         }
     })
 }

@@ -8,6 +8,7 @@
 use super::{Answer, Judgement};
 use hyperverge_protocol::dns::{RecordData, authority_type};
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, RecordType};
 use hyperverge_protocol::outcome::{DnsFacts, Observation, Reason};
 use hyperverge_protocol::problem::FieldProblem;
@@ -81,12 +82,13 @@ impl Dns {
             _ => Reason::DnsRcode,
         };
         let expected = self.rcode.join(" or ");
-        Err(Judgement::fail(reason, format!("answered {}, expected {expected}", facts.rcode)))
+        let observed = Observed::DnsRcode(facts.rcode.clone());
+        Err(Judgement::fail(reason, FailureMessage::mismatch(observed, expected)))
     }
 
     fn judge_answers(&self, facts: &DnsFacts, unwritten: usize) -> Result<(), Judgement> {
         let record = self.record.as_str();
-        let wrong = |says| Err(Judgement::fail(Reason::DnsAnswer, says));
+        let wrong = |says| Err(Judgement::fail(Reason::DnsAnswer, FailureMessage::trusted(says)));
         let empty_is_good = self.answers_only || !self.authority.is_empty();
         if facts.answers.is_empty() && facts.rcode == NOERROR && !empty_is_good {
             return wrong(format!("the answer holds no {record} record"));
@@ -118,29 +120,36 @@ impl Dns {
         }
     }
 
-    fn short_lived(&self, facts: &DnsFacts, at_least: Option<Span>) -> Option<String> {
+    fn short_lived(&self, facts: &DnsFacts, at_least: Option<Span>) -> Option<FailureMessage> {
         let (ttl, at_least) = (facts.ttl_s?, at_least?);
         (u64::from(ttl) < at_least.0.as_secs()).then(|| {
             let record = self.record.as_str();
-            format!("a {record} record has a TTL of {ttl}s, expected at least {at_least}")
+            let observed = Observed::DnsTtl { record: record.to_owned(), seconds: ttl };
+            FailureMessage::mismatch(observed, format!("at least {at_least}"))
         })
     }
 
     fn judge_authority(&self, facts: &DnsFacts, answer: &Answer<'_>) -> Result<(), Judgement> {
-        let wrong = |says: String| Err(Judgement::fail(Reason::DnsAuthority, says));
+        let wrong = |says: FailureMessage| Err(Judgement::fail(Reason::DnsAuthority, says));
         match self.authoritative {
             Some(true) if !facts.authoritative => {
-                return wrong("answered without authority (AA), expected with it".to_owned());
+                return wrong(FailureMessage::mismatch(
+                    Observed::DnsAuthoritative(false),
+                    "with it",
+                ));
             }
             Some(false) if facts.authoritative => {
-                return wrong("answered with authority (AA), expected without it".to_owned());
+                return wrong(FailureMessage::mismatch(
+                    Observed::DnsAuthoritative(true),
+                    "without it",
+                ));
             }
             _ => {}
         }
         match self.authority.iter().find(|expected| !answer.authority.contains(expected)) {
             Some(missing) => {
                 let found = shown(answer.authority);
-                wrong(format!("expected {missing} in the authority section, found {found}"))
+                wrong(format!("expected {missing} in the authority section, found {found}").into())
             }
             None => Ok(()),
         }

@@ -4,6 +4,7 @@
 
 use super::Judgement;
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{IcmpFacts, Observation, Reason};
 use std::time::Duration;
@@ -39,28 +40,30 @@ impl Icmp {
     }
 }
 
-fn crossed(seen: &Observation, limits: &Limits) -> Option<(Reason, String)> {
+fn crossed(seen: &Observation, limits: &Limits) -> Option<(Reason, FailureMessage)> {
     let facts = seen.details.as_ref()?.icmp.as_ref()?;
     let loss = limits.loss.and_then(|limit| lossy(facts, limit));
     let loss = loss.map(|says| (Reason::PacketLoss, says));
     loss.or_else(|| Some((Reason::Jitter, jittery(facts, limits.jitter?)?)))
 }
 
-fn lossy(facts: &IcmpFacts, limit: u8) -> Option<String> {
+fn lossy(facts: &IcmpFacts, limit: u8) -> Option<FailureMessage> {
     let percent = facts.loss_percent();
     (percent > u32::from(limit)).then(|| {
         let lost = facts.sent.saturating_sub(facts.received);
         let sent = facts.sent;
-        format!("{lost} of {sent} echo requests ({percent}%) stayed unanswered, expected at most {limit}%")
+        FailureMessage::mismatch(
+            Observed::PacketLoss { lost, sent, percent },
+            format!("at most {limit}%"),
+        )
     })
 }
 
-fn jittery(facts: &IcmpFacts, limit: Span) -> Option<String> {
-    let jitter = Duration::from_micros(facts.jitter_us?);
-    (jitter > limit.0).then(|| {
-        let shown = jitter.as_secs_f64() * 1_000.0;
-        format!("round trips varied by {shown:.1} ms, expected at most {limit}")
-    })
+fn jittery(facts: &IcmpFacts, limit: Span) -> Option<FailureMessage> {
+    let us = facts.jitter_us?;
+    let jitter = Duration::from_micros(us);
+    (jitter > limit.0)
+        .then(|| FailureMessage::mismatch(Observed::Jitter { us }, format!("at most {limit}")))
 }
 
 #[cfg(test)]
@@ -123,7 +126,8 @@ mod tests {
             ),
         ] {
             let judgement = judged(rules, 10, received, jitter_us).expect("crossed");
-            assert_eq!(judgement, Judgement { outcome, reason, message: says.to_owned() });
+            assert_eq!((judgement.outcome, judgement.reason), (outcome, reason));
+            assert_eq!(judgement.message, says);
         }
     }
 

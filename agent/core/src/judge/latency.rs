@@ -5,6 +5,7 @@
 
 use super::Judgement;
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::failure::{FailureMessage, Observed, SlowPhase};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Phases, Reason};
 use std::time::Duration;
@@ -39,40 +40,59 @@ impl Latency {
 }
 
 impl Limits {
-    fn judge(&self, seen: &Observation) -> Result<(), String> {
+    fn judge(&self, seen: &Observation) -> Result<(), FailureMessage> {
         late_body(seen, self.first_byte).or_else(|| over(seen, self.total)).map_or(Ok(()), Err)
     }
 }
 
-fn late_body(seen: &Observation, limit: Option<Span>) -> Option<String> {
+fn late_body(seen: &Observation, limit: Option<Span>) -> Option<FailureMessage> {
     let limit = limit?;
     let took = seen.details.as_ref()?.http.as_ref()?.first_byte_us;
     let Some(took) = took.map(Duration::from_micros) else {
-        return Some(format!("the body is empty, expected its first byte within {limit}"));
+        return Some(FailureMessage::mismatch(
+            Observed::EmptyBody,
+            format!("its first byte within {limit}"),
+        ));
     };
-    let ms = took.as_millis();
-    (took > limit.0).then(|| format!("the body began after {ms} ms, expected within {limit}"))
-}
-
-fn over(seen: &Observation, limit: Option<Span>) -> Option<String> {
-    let (took, limit) = (seen.phases.total(), limit?);
-    let phase = || slow_phase(&seen.phases).unwrap_or_default();
+    let ms = whole_millis(took);
     (took > limit.0)
-        .then(|| format!("took {} ms, expected at most {limit}{}", took.as_millis(), phase()))
+        .then(|| FailureMessage::mismatch(Observed::FirstByte { ms }, format!("within {limit}")))
 }
 
-/// `; mostly connecting (880 ms)`, if one of several phases took more than half of the time.
-fn slow_phase(phases: &Phases) -> Option<String> {
+fn over(seen: &Observation, limit: Option<Span>) -> Option<FailureMessage> {
+    let (took, limit) = (seen.phases.total(), limit?);
+    if took <= limit.0 {
+        return None;
+    }
+
+    let slowest = slow_phase(&seen.phases);
+    let observed = Observed::ResponseTime {
+        ms: whole_millis(took),
+        slow_phase: slowest.map(|(phase, _)| phase),
+    };
+    let message = FailureMessage::mismatch(observed, format!("at most {limit}"));
+    Some(match slowest {
+        Some((phase, ms)) => message.append(&format!("; mostly {phase} ({ms} ms)")),
+        None => message,
+    })
+}
+
+fn whole_millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// If one of several phases took more than half of the time, returns it and its duration in ms.
+fn slow_phase(phases: &Phases) -> Option<(SlowPhase, u64)> {
     let named = [
-        (phases.resolve, "resolving the name"),
-        (phases.connect, "connecting"),
-        (phases.tls, "in the TLS handshake"),
-        (phases.processing, "waiting for the answer"),
-        (phases.transfer, "reading the answer"),
+        (phases.resolve, SlowPhase::Resolve),
+        (phases.connect, SlowPhase::Connect),
+        (phases.tls, SlowPhase::Tls),
+        (phases.processing, SlowPhase::Processing),
+        (phases.transfer, SlowPhase::Transfer),
     ];
     let measured = || named.iter().filter_map(|(took, name)| Some(((*took)?, name)));
     let (took, name) = measured().find(|(took, _)| *took > phases.total() / 2)?;
-    (measured().count() > 1).then(|| format!("; mostly {name} ({} ms)", took.as_millis()))
+    (measured().count() > 1).then(|| (*name, whole_millis(took)))
 }
 
 #[cfg(test)]
@@ -86,8 +106,8 @@ mod tests {
             let (connect, tls, processing) = (ms(connect), ms(tls), ms(processing));
             slow_phase(&Phases { connect, tls, processing, ..Phases::default() })
         };
-        assert_eq!(named(880, 40, 30).as_deref(), Some("; mostly connecting (880 ms)"));
-        assert_eq!(named(9, 0, 700).as_deref(), Some("; mostly waiting for the answer (700 ms)"));
+        assert_eq!(named(880, 40, 30), Some((SlowPhase::Connect, 880)));
+        assert_eq!(named(9, 0, 700), Some((SlowPhase::Processing, 700)));
         assert_eq!(named(300, 300, 300), None);
         assert_eq!(named(900, 0, 0), None, "the check has no other phase");
     }

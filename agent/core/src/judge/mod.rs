@@ -31,6 +31,7 @@ mod status;
 pub use addresses::of_addresses;
 pub use body::{BodyReader, Found};
 use hyperverge_protocol::expression::{Facts, Values};
+use hyperverge_protocol::failure::{FailureMessage, MessageMetadata};
 use hyperverge_protocol::limits::LARGE_BODY_FACTOR;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Measurements, Observation, Outcome, Reason};
@@ -96,15 +97,18 @@ pub struct Judgement {
     pub reason: Reason,
     /// A message for people: what was expected, and what was found.
     pub message: String,
+    pub metadata: Box<MessageMetadata>,
 }
 
 impl Judgement {
-    fn fail(reason: Reason, message: impl Into<String>) -> Self {
-        Self { outcome: Outcome::Fail, reason, message: message.into() }
+    fn fail(reason: Reason, message: impl Into<FailureMessage>) -> Self {
+        let FailureMessage { text: message, metadata } = message.into();
+        Self { outcome: Outcome::Fail, reason, message, metadata }
     }
 
-    fn degraded(reason: Reason, message: impl Into<String>) -> Self {
-        Self { outcome: Outcome::Degraded, reason, message: message.into() }
+    fn degraded(reason: Reason, message: impl Into<FailureMessage>) -> Self {
+        let FailureMessage { text: message, metadata } = message.into();
+        Self { outcome: Outcome::Degraded, reason, message, metadata }
     }
 }
 

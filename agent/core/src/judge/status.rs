@@ -1,6 +1,7 @@
 //! `expect.status`: accepted statuses of an http answer.
 
 use super::Judgement;
+use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::monitor::{MonitorSpec, StatusRange};
 use hyperverge_protocol::outcome::Reason;
 
@@ -17,7 +18,7 @@ impl Status {
             return Ok(());
         }
         let expected: Vec<String> = self.0.iter().map(ToString::to_string).collect();
-        let message = format!("answered {status}, expected {}", expected.join(", "));
+        let message = FailureMessage::mismatch(Observed::HttpStatus(status), expected.join(", "));
         Err(Judgement::fail(Reason::Status, message))
     }
 }

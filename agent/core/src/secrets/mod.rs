@@ -13,7 +13,7 @@ mod headers;
 mod json;
 mod preview;
 
-use hyperverge_protocol::limits::{DETAIL_TEXT_BYTES, MESSAGE_BYTES};
+use hyperverge_protocol::limits::DETAIL_TEXT_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Details, Observation, Outcome};
 use hyperverge_protocol::redaction::{ELLIPSIS, LONGEST, MASK, Redactor, SHORTEST};
@@ -80,7 +80,7 @@ impl Secrets {
         }
         // A short sample may be cut too, by the limit for bodies or by the target.
         seen.sample = self.redacted(&seen.sample, &[seen.sample.len()]);
-        self.redact_excerpt(&mut seen.message, MESSAGE_BYTES);
+        self.redact_message(seen);
         let http = seen.details.iter_mut().flat_map(|details| &mut details.http);
         for header in http.flat_map(|http| &mut http.headers) {
             self.redact_text(&mut header.name, &[]);
@@ -89,6 +89,16 @@ impl Secrets {
         for text in seen.details.as_deref_mut().into_iter().flat_map(texts) {
             self.redact_text(text, cut(text, DETAIL_TEXT_BYTES).as_slice());
         }
+    }
+
+    fn redact_message(&self, observation: &mut Observation) {
+        let mut message = observation.take_message();
+        if self.too_many && !message.text.is_empty() {
+            message = ALL_REDACTED.into();
+        } else {
+            self.redactor().redact_failure(&mut message);
+        }
+        observation.set_message(message);
     }
 
     /// Redacts a text in which [`ELLIPSIS`] marks cuts.
@@ -106,7 +116,11 @@ impl Secrets {
         if self.too_many && !text.is_empty() {
             return ALL_REDACTED.into();
         }
-        self.redactor.get_or_init(|| Redactor::new(&self.found, MASK)).bytes(text, cuts)
+        self.redactor().bytes(text, cuts)
+    }
+
+    fn redactor(&self) -> &Redactor {
+        self.redactor.get_or_init(|| Redactor::new(&self.found, MASK))
     }
 }
 

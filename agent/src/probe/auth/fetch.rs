@@ -8,6 +8,7 @@ use ::http::HeaderValue;
 use futures_util::future::BoxFuture;
 use hyperverge_agent_core::token::TokenAnswer;
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::failure::{Context, FailureMessage};
 use hyperverge_protocol::monitor::{Auth, Basic, Method, MonitorSpec, Oauth2, StatusRange};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde::Deserialize;
@@ -43,10 +44,10 @@ struct ErrorAnswer {
 }
 
 /// A failing token server says nothing about the target.
-pub(super) fn unavailable(shown: &str, why: &str) -> Failure {
+pub(super) fn unavailable(shown: &str, why: impl Into<FailureMessage>) -> Failure {
     Failure::unsupported(
         Reason::TokenServer,
-        format!("the token server {shown} gives no token: {why}"),
+        why.into().with_context(Context::TokenRequest { server: shown.to_owned() }),
     )
 }
 
@@ -88,7 +89,7 @@ impl TokenServer {
                     answer = second;
                 }
             }
-            read(answer.0, &answer.1).map_err(|why| unavailable(&self.shown, &why))
+            read(answer.0, &answer.1).map_err(|why| unavailable(&self.shown, why))
         })
     }
 
@@ -103,7 +104,7 @@ impl TokenServer {
             answer = send(context, probe).await.or(answer);
         }
         answer.map_err(|failure| match failure.outcome {
-            Outcome::Fail | Outcome::Degraded => unavailable(&self.shown, &failure.message),
+            Outcome::Fail | Outcome::Degraded => unavailable(&self.shown, failure.into_message()),
             _ => failure.named(&format!("the token server {}: ", self.shown)),
         })
     }

@@ -4,6 +4,7 @@ use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
+use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::probes::ReasonInfo;
 use hyperverge_protocol::redaction::excerpt;
@@ -51,10 +52,10 @@ pub(super) fn refused(
     reason: &'static ReasonInfo,
     words: &str,
 ) -> Failure {
-    let mut message = format!("{} refuses the login", talk.shown());
+    let mut message = FailureMessage::trusted(format!("{} refuses the login", talk.shown()));
     let words = shown(words);
     if !words.is_empty() {
-        message = format!("{message}: {words}");
+        message = message.append(": ").append(&words);
     }
     Failure::target(Reason::Of(reason), message)
 }

@@ -10,6 +10,7 @@ use crate::probe::http::post::{Post, Resource};
 use crate::probe::limits;
 use crate::probe::wire::Wire;
 use ::http::HeaderValue;
+use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use tokio_rustls::client::TlsStream;
 
@@ -37,7 +38,8 @@ pub(super) async fn ask(
     let failed = |reason, what: &str| Err(Failure::target(reason, format!("{shown} {what}")));
     if !posted.status.is_success() {
         let code = posted.status.as_u16();
-        return failed(Reason::Status, &format!("answered with HTTP status {code}, expected 200"));
+        let observed = Observed::DohStatus { server: shown.to_string(), status: code };
+        return Err(Failure::target(Reason::Status, FailureMessage::mismatch(observed, 200)));
     }
     if !posted.media_type.as_ref().is_some_and(is_message) {
         return failed(Reason::DnsMalformed, "answered with something else than a DNS message");

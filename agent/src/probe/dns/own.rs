@@ -30,7 +30,7 @@ const DOUBTFUL: [&str; 2] = ["SERVFAIL", "REFUSED"];
 pub(super) fn may_ask(question: &Question, egress: &EgressPolicy) -> Result<(), Failure> {
     let judged = question.address().map_or(Ok(()), |address| egress.judge(address));
     // The monitor itself names the address, so the message may repeat it.
-    judged.map_err(|rule| Failure::policy(Reason::PolicyAddress, rule.to_string()))
+    judged.map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))
 }
 
 impl DnsProbe {

@@ -9,6 +9,7 @@ use super::http::Session;
 use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason, StepResult};
 use hyperverge_protocol::probes::{FactValue, flow};
@@ -58,8 +59,9 @@ impl FlowProbe {
                 deadline.reserve(limits::CLEANUP);
             }
             let (mut one, went) = step.run(context, check, session, deadline).await;
-            let named =
-                |it: Failure| it.named(&format!("step {}, {}: ", number + 1, step.spec.name));
+            let named = |it: Failure| {
+                it.with_context(Context::Step { number: number + 1, name: step.spec.name.clone() })
+            };
             let went = match went {
                 Err(soft) if soft.outcome == Outcome::Degraded => {
                     warning.get_or_insert((named(soft), std::mem::take(&mut one.sample)));

@@ -6,6 +6,7 @@ use crate::probe::failure::Failure;
 use crate::probe::http::{HttpProbe, RequestText, Session, request_to};
 use crate::probe::{CheckId, Probe, ProbeContext};
 use hyperverge_protocol::egress::parse_url;
+use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::placeholders::{filled, is_built_in, names};
@@ -111,7 +112,7 @@ impl Step {
             match asked {
                 Err(failure) if std::mem::take(&mut session.is_pending) || is_early(&failure) => {
                     tries += 1;
-                    let last = (seen, Err(failure.named(&format!("after {tries} tries, "))));
+                    let last = (seen, Err(failure.with_context(Context::Retries { tries })));
                     if left <= self.spec.pause() {
                         return last;
                     }

@@ -10,6 +10,7 @@ use crate::probe::failure::Failure;
 use ::http::header::CONTENT_TYPE;
 use ::http::response::Parts;
 use hyperverge_agent_core::judge::{Answer, WantsBody};
+use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::outcome::{Observation, Reason};
 
 /// A stream is judged after each chunk, until this many bytes were judged in total. Then it is
@@ -74,15 +75,14 @@ impl HttpProbe {
         let answer = Answer { values: known.values, ..reader.answer(known.headers) };
         if reader.bytes() == 0 {
             let message = format!("the stream has sent nothing within {}", self.timeout);
-            return Err(Failure { message, ..timeout });
+            return Err(timeout.map_message(|_| message.into()));
         }
         if self.judge.is_decided(seen, &answer, now_ms) {
             return Ok(());
         }
         let judged = self.judge.judge(seen, &answer, now_ms);
-        judged.map_err(|it| {
-            Failure::from(it).named(&format!("after {} of the stream, ", self.timeout))
-        })
+        judged
+            .map_err(|it| Failure::from(it).with_context(Context::Stream { timeout: self.timeout }))
     }
 }
 

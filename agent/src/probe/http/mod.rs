@@ -42,7 +42,7 @@ use hyperverge_agent_core::judge::Judge;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
-use hyperverge_protocol::outcome::{Observation, Reason, with_node};
+use hyperverge_protocol::outcome::{Observation, Reason};
 use redirect::Hop;
 use request::Template;
 use std::sync::Arc;
@@ -174,8 +174,7 @@ impl HttpProbe {
     fn with_node(&self, failure: Failure, head: &Parts) -> Failure {
         let value = self.node_header.as_deref().and_then(|name| head.headers.get(name));
         let Some(value) = value.filter(|value| !value.is_empty()) else { return failure };
-        let message = with_node(&failure.message, &String::from_utf8_lossy(value.as_bytes()));
-        Failure { message, ..failure }
+        failure.map_message(|message| message.with_node(&String::from_utf8_lossy(value.as_bytes())))
     }
 }
 

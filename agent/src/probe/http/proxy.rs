@@ -80,7 +80,7 @@ impl Proxy {
         let destination = route
             .policy(context)
             .judge_url_host(&proxy.url)
-            .map_err(|rule| Failure::policy(Reason::PolicyAddress, rule.to_string()))?;
+            .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
         let host = proxy.url.host().ok_or_else(|| refuse("must name a host"))?;
         let shown = format!("{host}:{}", proxy.port);
         let secure = match proxy.scheme {

@@ -38,7 +38,7 @@ impl TargetError {
     /// Makes the failure. `unusable` is called if the URL itself is invalid.
     pub(super) fn into_failure(self, unusable: impl FnOnce(&str) -> Failure) -> Failure {
         match self {
-            Self::Refused(rule) => Failure::policy(Reason::PolicyAddress, rule.to_string()),
+            Self::Refused(rule) => Failure::policy(Reason::PolicyAddress, &rule),
             Self::Unusable(rule) => unusable(rule),
         }
     }

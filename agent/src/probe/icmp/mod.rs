@@ -59,7 +59,7 @@ impl Probe for IcmpProbe {
         let refuse = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
         let endpoint =
             parse_endpoint(&spec.target).map_err(|rule| refuse(format!("target {rule}")))?;
-        let policy = |rule: AddressRule| Failure::policy(Reason::PolicyAddress, rule.to_string());
+        let policy = |rule: AddressRule| Failure::policy(Reason::PolicyAddress, &rule);
         Ok(Self {
             destination: context.0.egress.judge_url_host(&endpoint.url).map_err(policy)?,
             route: Route::new(&spec.network),

@@ -9,19 +9,18 @@
 
 mod destination;
 mod dialogue;
-mod messages;
 pub mod named;
 mod placeholders;
 mod places;
 pub mod source;
 
+pub use hyperverge_protocol::legacy::redact_cut_message;
 use hyperverge_protocol::limits::REQUEST_BODY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::problem::FieldProblem;
 pub use hyperverge_protocol::redaction::fields::MARKER;
 use hyperverge_protocol::redaction::fields::{json, names, pairs, span, text};
-pub use messages::redact_cut_message;
 pub(crate) use names::percent_decoded;
 pub use places::Form;
 use serde_json::Value;

@@ -8,8 +8,9 @@
 //! | of an assertion in a flow | each value that is cut, or whose name says that it is secret |
 //! | with the words of a server after a login | these words, if they are cut |
 
-use super::{MARKER, names};
-use hyperverge_protocol::redaction::{ELLIPSIS, ShownValue, replace_values};
+use super::replace_values;
+use crate::redaction::fields::{MARKER, names};
+use crate::redaction::{ELLIPSIS, ShownValue};
 
 /// Come before the words of a server.
 const WORDS: [&str; 2] = [" refuses the login: ", " answered: "];

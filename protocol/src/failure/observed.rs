@@ -1,0 +1,160 @@
+//! What a failed check observed, and the wording that messages and alerts use for it.
+//!
+//! Variant and field names are sent and stored, so they must not change. The wording may.
+
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use std::{fmt, slice};
+
+/// A value that violated one of a monitor's rules.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Observed {
+    HttpStatus(u16),
+    DohStatus { server: String, status: u16 },
+    ResponseTime { ms: u64, slow_phase: Option<SlowPhase> },
+    FirstByte { ms: u64 },
+    EmptyBody,
+    SchemaViolation { problem: String },
+    DnsRcode(String),
+    DnsTtl { record: String, seconds: u32 },
+    DnsAuthoritative(bool),
+    NoCertificate,
+    CertificateDaysLeft(i64),
+    CertificateHoursLeft(i64),
+    PacketLoss { lost: u32, sent: u32, percent: u32 },
+    Jitter { us: u64 },
+    ClockOffset { us: i64 },
+    Stratum(u8),
+    FailedAddresses { failed: usize, total: usize, examples: Vec<String> },
+}
+
+impl Observed {
+    pub(super) fn strings_mut(&mut self) -> &mut [String] {
+        match self {
+            Self::DohStatus { server: text, .. }
+            | Self::SchemaViolation { problem: text }
+            | Self::DnsRcode(text)
+            | Self::DnsTtl { record: text, .. } => slice::from_mut(text),
+            Self::FailedAddresses { examples, .. } => examples,
+            Self::HttpStatus(_)
+            | Self::ResponseTime { .. }
+            | Self::FirstByte { .. }
+            | Self::EmptyBody
+            | Self::DnsAuthoritative(_)
+            | Self::NoCertificate
+            | Self::CertificateDaysLeft(_)
+            | Self::CertificateHoursLeft(_)
+            | Self::PacketLoss { .. }
+            | Self::Jitter { .. }
+            | Self::ClockOffset { .. }
+            | Self::Stratum(_) => &mut [],
+        }
+    }
+}
+
+impl fmt::Display for Observed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let millis = |us| Duration::from_micros(us).as_secs_f64() * 1_000.0;
+        match self {
+            Self::HttpStatus(status) => write!(f, "answered {status}"),
+            Self::DohStatus { server, status } => {
+                write!(f, "{server} answered with HTTP status {status}")
+            }
+            Self::ResponseTime { ms, .. } => write!(f, "took {ms} ms"),
+            Self::FirstByte { ms } => write!(f, "the body began after {ms} ms"),
+            Self::EmptyBody => write!(f, "the body is empty"),
+            Self::SchemaViolation { problem } => write!(f, "the answer {problem}"),
+            Self::DnsRcode(rcode) => write!(f, "answered {rcode}"),
+            Self::DnsTtl { record, seconds } => {
+                write!(f, "a {record} record has a TTL of {seconds}s")
+            }
+            Self::DnsAuthoritative(true) => write!(f, "answered with authority (AA)"),
+            Self::DnsAuthoritative(false) => write!(f, "answered without authority (AA)"),
+            Self::NoCertificate => write!(f, "no certificate was seen"),
+            Self::CertificateDaysLeft(days) => {
+                write!(f, "the certificate is good for {days} more days")
+            }
+            Self::CertificateHoursLeft(hours) => {
+                write!(f, "the certificate is good for {hours} more hours")
+            }
+            Self::PacketLoss { lost, sent, percent } => {
+                write!(f, "{lost} of {sent} echo requests ({percent}%) stayed unanswered")
+            }
+            Self::Jitter { us } => write!(f, "round trips varied by {:.1} ms", millis(*us)),
+            Self::ClockOffset { us } => {
+                let side = if *us < 0 { "behind" } else { "ahead of" };
+                let ms = millis(us.unsigned_abs());
+                write!(f, "the server's clock is {ms:.1} ms {side} the agent's")
+            }
+            Self::Stratum(stratum) => write!(f, "the server has stratum {stratum}"),
+            Self::FailedAddresses { failed, total, examples } => {
+                let verb = if *failed == 1 { "fails" } else { "fail" };
+                write!(f, "{failed} of {total} addresses {verb} ({}", examples.join(", "))?;
+                match failed.saturating_sub(examples.len()) {
+                    0 => write!(f, ")"),
+                    more => write!(f, " and {more} more)"),
+                }
+            }
+        }
+    }
+}
+
+/// The phase that took more than half of a slow check's time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SlowPhase {
+    Resolve,
+    Connect,
+    Tls,
+    Processing,
+    Transfer,
+}
+
+impl fmt::Display for SlowPhase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Resolve => "resolving the name",
+            Self::Connect => "connecting",
+            Self::Tls => "in the TLS handshake",
+            Self::Processing => "waiting for the answer",
+            Self::Transfer => "reading the answer",
+        })
+    }
+}
+
+/// The part of a check that failed. Displays as a message prefix, including the separator.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Context {
+    /// A flow step, numbered from 1.
+    Step { number: usize, name: String },
+    /// The last attempt of a step with `until`.
+    Retries { tries: u64 },
+    /// A streaming response that was read until the timeout.
+    Stream { timeout: crate::duration::Span },
+    /// The request for an access token.
+    TokenRequest { server: String },
+}
+
+impl Context {
+    pub(super) fn string_mut(&mut self) -> Option<&mut String> {
+        match self {
+            Self::Step { name: text, .. } | Self::TokenRequest { server: text } => Some(text),
+            Self::Retries { .. } | Self::Stream { .. } => None,
+        }
+    }
+}
+
+impl fmt::Display for Context {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Step { number, name } => write!(f, "step {number}, {name}: "),
+            Self::Retries { tries } => write!(f, "after {tries} tries, "),
+            Self::Stream { timeout } => write!(f, "after {timeout} of the stream, "),
+            Self::TokenRequest { server } => {
+                write!(f, "the token server {server} gives no token: ")
+            }
+        }
+    }
+}

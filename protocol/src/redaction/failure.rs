@@ -1,0 +1,71 @@
+//! Redacts a failure's message and details without relying on the message's wording.
+
+use super::message::{ShownValue, redact_value, redact_words};
+use super::{ELLIPSIS, Redactor};
+use crate::failure::{FailureDetails, FailureMessage, QuotedValue, Quotes};
+use crate::limits::MESSAGE_BYTES;
+
+impl Redactor {
+    /// Masks the secrets in a failure's text and details.
+    pub fn redact_failure(&self, message: &mut FailureMessage) {
+        let text = message.text.as_bytes();
+        let secrets = self.find_secrets(text, &truncation_points(&message.text));
+
+        // The text is searched as a whole because a secret can span the boundary of a quote.
+        let masked_prefix = |end: usize| {
+            let prefix = text.get(..end).unwrap_or(text);
+            String::from_utf8_lossy(&self.mask_ranges(prefix, &secrets)).into_owned()
+        };
+        message.metadata.quotes.map_offsets(|offset| masked_prefix(offset).len());
+        message.text = masked_prefix(text.len());
+
+        if let Quotes::Values(values) = &mut message.metadata.quotes {
+            for value in values {
+                value.path = self.text(&value.path, &[]);
+            }
+        }
+        for text in message.metadata.details.strings_mut() {
+            *text = self.text(text, &truncation_points(text));
+        }
+    }
+}
+
+/// Returns the offsets at which a secret may have been cut short.
+fn truncation_points(text: &str) -> Vec<usize> {
+    // Truncating at a character boundary leaves the text up to three bytes below the limit.
+    let end = (text.len() + 3 >= MESSAGE_BYTES).then_some(text.len());
+    text.match_indices(ELLIPSIS).map(|(offset, _)| offset).chain(end).collect()
+}
+
+/// Masks anything from the target that looks like a credential, and returns the text and details.
+pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDetails) {
+    let FailureMessage { mut text, mut metadata } = message.truncated();
+    match metadata.quotes {
+        Quotes::Anywhere => text = redact_unmarked(&text),
+        Quotes::From(start) => text.replace_range(start.., &redact_words(&text[start..])),
+        Quotes::Values(values) => {
+            // In reverse, so that a replacement doesn't move the remaining ranges.
+            for QuotedValue { path, range } in values.into_iter().rev() {
+                let value = ShownValue { path: &path, text: &text[range.clone()], is_cut: false };
+                text.replace_range(range, &redact_value(value));
+            }
+        }
+    }
+
+    for text in metadata.details.strings_mut() {
+        *text = redact_unmarked(text);
+        text.truncate(text.floor_char_boundary(MESSAGE_BYTES));
+    }
+    (text, metadata.details)
+}
+
+/// Searches before and after the first port number separately, because an address such as
+/// `auth.example:25` would otherwise look like the name of a secret followed by its value.
+fn redact_unmarked(text: &str) -> String {
+    let port_end = text.match_indices(':').find_map(|(colon, _)| {
+        let port = text[colon + 1..].split([' ', '/', ':', ',', ')']).next()?;
+        port.parse::<u16>().is_ok().then_some(colon + 1 + port.len())
+    });
+    let (before, after) = text.split_at(port_end.unwrap_or(0));
+    redact_words(before) + &redact_words(after)
+}
