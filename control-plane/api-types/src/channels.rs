@@ -107,6 +107,9 @@ pub struct ChannelTestResult {
     pub accepted: bool,
     /// Why the recipient did not accept it.
     pub error: Option<String>,
+    /// The private IP address that the control plane's egress policy blocked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked_destination: Option<String>,
 }
 
 /// The new signing secret.

@@ -29,6 +29,9 @@ pub struct CheckResult {
     pub outcome: Word<Outcome>,
     pub reason: Option<String>,
     pub message: Option<String>,
+    /// The private IP address or host name that the agent's egress policy blocked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked_destination: Option<String>,
     pub phases: Phases,
     /// The address that was reached, or the last one that was tried.
     pub address: Option<String>,

@@ -50,6 +50,9 @@ pub struct Incident {
     pub acknowledged_by: Option<Person>,
     /// The reason that most regions give, as a code.
     pub cause: Option<String>,
+    /// The delivery error, if the subject is a failing channel.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delivery_error: Option<String>,
     /// The group, if the incident shares a cause with others.
     pub group: Option<GroupReference>,
     /// Whether a receiver has accepted a notification that the quorum was reached.

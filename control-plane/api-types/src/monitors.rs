@@ -120,6 +120,9 @@ pub struct RegionState {
     pub reason: Option<String>,
     /// The reason in words.
     pub message: Option<String>,
+    /// The private IP address or host name that the agent's egress policy blocked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked_destination: Option<String>,
     /// Why the region does not count for the quorum, as a sentence. Null if it counts.
     #[serde(default)]
     pub no_vote: Option<String>,

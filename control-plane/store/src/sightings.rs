@@ -44,12 +44,18 @@ pub async fn details(
     since_us: i64,
 ) -> Result<Vec<(Uuid, Vec<u8>)>, StoreError> {
     // A traced check without any facts still has the 9 bytes of its seed.
+    // A failed check without facts has only that seed and its failure details. Protobuf fields are
+    // encoded in order, so such details start with one of these keys.
+    let trace_seed_key: Vec<u8> = vec![(11 << 3) | 1];
+    let failure_key: Vec<u8> = vec![(13 << 3) | 2];
     let sql = crate::among!(tx, "SELECT m.id, (SELECT c.details FROM series s
                 JOIN checks c ON c.series = s.id AND c.due_us >= $2 AND LENGTH(c.details) <> 9
+                    AND SUBSTR(c.details, 1, 1) NOT IN ($4, $5)
             WHERE s.organisation_id = m.organisation_id AND s.monitor_id = m.id
             ORDER BY c.due_us DESC LIMIT 1) AS details
         FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$3", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, since_us, monitor_ids]).await?;
+    let values = params![organisation_id, since_us, monitor_ids, trace_seed_key, failure_key];
+    let rows = tx.fetch_all(sql, values).await?;
     let mut found = Vec::new();
     for row in &rows {
         if let Some(details) = row.get::<Option<Vec<u8>>>("details")? {

@@ -45,6 +45,7 @@ fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
         outcome,
         reason: (outcome != Outcome::Ok).then(|| "connect_refused".to_owned()),
         message: None,
+        failure: None,
     })
 }
 

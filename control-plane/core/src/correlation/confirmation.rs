@@ -246,6 +246,7 @@ mod tests {
             since: None,
             reason: None,
             message: None,
+            failure: None,
         });
         Input {
             confirm: true,

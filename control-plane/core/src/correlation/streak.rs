@@ -16,6 +16,7 @@
 //! report joins the streak that it belongs to, see [`StreakCounter::step`].
 
 use super::{ConfirmationMark, ConfirmationMarks, DISTRUSTED, RegionState, Thresholds};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
@@ -49,6 +50,9 @@ pub struct StateRow {
     pub observed_at: Option<i64>,
     pub reason: Option<String>,
     pub message: Option<String>,
+    /// The details behind `message`, if the agent sent any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<Box<FailureDetails>>,
 }
 
 impl StateRow {
@@ -70,6 +74,7 @@ impl StateRow {
             observed_at: None,
             reason: None,
             message: None,
+            failure: None,
             ..self
         }
     }
@@ -101,6 +106,9 @@ pub struct CheckReport {
     pub outcome: Outcome,
     pub reason: Option<String>,
     pub message: Option<String>,
+    /// The details behind `message`, if the agent sent any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<Box<FailureDetails>>,
 }
 
 /// A report about one monitor in one region.
@@ -387,6 +395,7 @@ impl StreakCounter {
             observed_at: newest.map(|newest| newest.started_at),
             reason: None,
             message: None,
+            failure: None,
         }
     }
 
@@ -415,6 +424,7 @@ impl StreakCounter {
         }
         row.reason.clone_from(&check.reason);
         row.message.clone_from(&check.message);
+        row.failure.clone_from(&check.failure);
         move_down(&mut row, leads_to, self.thresholds.fail_after);
         row
     }
@@ -437,6 +447,7 @@ impl StreakCounter {
         if row.state != RegionState::Down {
             row.reason.clone_from(&check.reason);
             row.message.clone_from(&check.message);
+            row.failure.clone_from(&check.failure);
         }
         row
     }
@@ -449,6 +460,7 @@ impl StreakCounter {
                 let failed = row.failures > 0;
                 (row.failures, row.successes, row.streak_began) = (0, 0, None);
                 (row.reason, row.message) = (None, None);
+                row.failure = None;
                 return failed.then_some(row);
             }
             RegionState::Unknown => 1,
@@ -458,6 +470,7 @@ impl StreakCounter {
         let mut row = move_after(row, needed, RegionState::Up);
         if row.state == RegionState::Up {
             (row.reason, row.message) = (None, None);
+            row.failure = None;
         }
         Some(row)
     }

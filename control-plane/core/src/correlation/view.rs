@@ -3,6 +3,7 @@
 use super::{NoVote, RegionState, StateRow, is_inconclusive};
 use crate::agreement::Differing;
 use crate::assignment::Slots;
+use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -81,6 +82,9 @@ pub struct RegionView {
     /// `unassigned`, `pending`, `silent`, `missed`, `discredited`).
     pub reason: Option<String>,
     pub message: Option<String>,
+    /// The details behind `message`, if the agent sent any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<Box<FailureDetails>>,
 }
 
 impl RegionView {
@@ -120,7 +124,14 @@ fn with_rate(view: RegionView, seat: &MonitorRegion) -> RegionView {
             if own != RegionState::Unknown =>
         {
             let (reason, message) = (Some(FAILURE_RATE.to_owned()), Some(message.clone()));
-            RegionView { state: *state, since: Some(*since), reason, message, ..view }
+            RegionView {
+                state: *state,
+                since: Some(*since),
+                reason,
+                message,
+                failure: None,
+                ..view
+            }
         }
         _ => view,
     }
@@ -135,6 +146,7 @@ fn alone(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
         since,
         reason: reason.map(str::to_owned),
         message: None,
+        failure: None,
     };
     let unknown = |reason, since| tells(RegionState::Unknown, since, Some(reason));
     let Some(held) = &seat.held else { return unknown("unassigned", None) };
@@ -164,6 +176,7 @@ fn alone(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
     match (row.state, row.observed_at) {
         (RegionState::Unknown, _) | (_, None) => RegionView {
             message: row.message.clone(),
+            failure: row.failure.clone(),
             ..unknown(reason.unwrap_or("pending"), row.since)
         },
         (_, Some(at)) if !is_fresh(at, stale_after_ms, now) => {
@@ -172,9 +185,11 @@ fn alone(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
         (RegionState::Up, _) => tells(RegionState::Up, row.since, None),
         // The newest reason is inconclusive, so it does not explain this state.
         (state, _) if reason.is_some_and(is_inconclusive) => tells(state, row.since, None),
-        (state, _) => {
-            RegionView { message: row.message.clone(), ..tells(state, row.since, reason) }
-        }
+        (state, _) => RegionView {
+            message: row.message.clone(),
+            failure: row.failure.clone(),
+            ..tells(state, row.since, reason)
+        },
     }
 }
 
@@ -266,6 +281,7 @@ mod tests {
                 observed_at: Some(at),
                 reason: Some(reason.to_owned()),
                 message: None,
+                failure: None,
             }),
             differs: None,
             no_vote: None,

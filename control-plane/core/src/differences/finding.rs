@@ -155,7 +155,7 @@ fn failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Opti
         },
         _ => return None,
     };
-    let mut detail = clean(&seen(reason, region.message.as_deref()));
+    let mut detail = clean(&seen(reason, region.message.as_deref(), region.failure.as_deref()));
     let addresses: Vec<&String> = answering.filter_map(|it| it.address.as_ref()).collect();
     if let (Some(own), Some(other)) = (&region.address, addresses.first())
         && !addresses.contains(&own)

@@ -11,6 +11,7 @@ use crate::latency::{SeenCertificate, Slowdown};
 use crate::notification::Labels;
 use crate::time_text::utc;
 use crate::words::words;
+use hyperverge_protocol::failure::FailureDetails;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -35,6 +36,8 @@ pub struct ComparedRegion {
     pub since: i64,
     pub reason: Option<String>,
     pub message: Option<String>,
+    /// The details behind `message`, if the agent sent any.
+    pub failure: Option<Box<FailureDetails>>,
     /// Of the newest check.
     pub checked_at: i64,
     pub address: Option<String>,

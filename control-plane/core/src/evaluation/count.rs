@@ -109,6 +109,7 @@ fn recovered_by_edit(row: StateRow, revision: i64, started_at: i64) -> Option<St
         streak_began: None,
         reason,
         message,
+        failure: None,
         ..row
     })
 }

@@ -99,7 +99,14 @@ fn count(seats: &[MonitorRegion], spec: &MonitorSpec, before: Verdict, now: i64)
             return view;
         }
         let since = seat.row.as_ref().and_then(|row| row.streak_began);
-        RegionView { state: RegionState::Up, since, reason: None, message: None, ..view }
+        RegionView {
+            state: RegionState::Up,
+            since,
+            reason: None,
+            message: None,
+            failure: None,
+            ..view
+        }
     });
     let present = evaluate_votes(present.zip(votes()), quorum);
     let makes_more = kept.verdict.gravity() > before.gravity().max(present.verdict.gravity());

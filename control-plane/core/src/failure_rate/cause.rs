@@ -2,7 +2,7 @@
 
 use crate::correlation::CheckReport;
 use crate::notification::seen;
-use hyperverge_protocol::outcome::node_of;
+use hyperverge_protocol::legacy;
 use serde::{Deserialize, Serialize};
 
 /// How many of the newest failures must name a server, at most, before it is blamed.
@@ -24,10 +24,14 @@ pub(super) struct Cause {
 impl Cause {
     pub(super) fn add(&mut self, check: &CheckReport) {
         let (reason, message) = (check.reason.as_deref(), check.message.as_deref());
-        let node = message.and_then(node_of).map(str::to_owned);
+        let failure = check.failure.as_deref();
+        let node = match failure {
+            Some(failure) => failure.node.clone(),
+            None => message.and_then(legacy::node_of).map(str::to_owned),
+        };
         self.of_node = if node == self.node { (self.of_node + 1).min(NODE_FAILURES) } else { 1 };
         self.failures = (self.failures + 1).min(NODE_FAILURES);
-        (self.seen, self.node) = (seen(reason.unwrap_or("failure"), message), node);
+        (self.seen, self.node) = (seen(reason.unwrap_or("failure"), message, failure), node);
     }
 
     /// `answers 502, always from web-3`.

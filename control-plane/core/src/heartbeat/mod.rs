@@ -251,6 +251,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> MonitorRegion {
         observed_at: Some(now),
         reason: Some(reason.to_owned()),
         message,
+        failure: None,
     });
     let held = RegionAssignment {
         revision,

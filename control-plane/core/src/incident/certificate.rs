@@ -165,6 +165,7 @@ fn views(
             since: expires.then_some(since),
             reason: expires.then(|| Reason::CertificateDays.as_str()),
             message: expires.then(|| format!("{when}, expected a renewal")),
+            failure: None,
         }
     };
     input.seen.iter().map(view).collect()

@@ -1,6 +1,6 @@
 //! The condition of a channel. Other channels are notified if it accepts no notifications.
 
-use super::{Closing, Condition, Failure, Open};
+use super::{Closing, Condition, Details, Failure, Open};
 use crate::notification::clean;
 use crate::recovery::{Ending, Proof};
 use crate::time_text::elapsed;
@@ -15,7 +15,8 @@ pub fn failing(name: &str, since: i64, why: &str, now: i64) -> Condition {
     let (name, why, lasted) = (clean(name), clean(why), elapsed(now.saturating_sub(since)));
     let summary = format!("the channel {name} has accepted no notification for {lasted}: {why}");
     let reason = "other channels are notified, because this one fails";
-    Failure::warning(CAUSE, summary, since, reason).into()
+    let details = Details { delivery_error: Some(why), ..Details::default() };
+    Failure { details, ..Failure::warning(CAUSE, summary, since, reason) }.into()
 }
 
 /// A channel that is not marked as failing any more. `accepted_at`: its newest delivery.

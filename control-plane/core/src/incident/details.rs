@@ -40,6 +40,9 @@ pub struct Details {
     /// Why people hear of it late.
     #[serde(skip_serializing_if = "is_default")]
     pub delay: Option<Delay>,
+    /// The delivery error of a failing channel.
+    #[serde(skip_serializing_if = "is_default")]
+    pub delivery_error: Option<String>,
 }
 
 /// A failure that has reached its quorum, or lacks only regions without data for it.

@@ -130,5 +130,6 @@ fn without_data(region: &str, since: i64) -> RegionView {
         since: Some(since),
         reason: Some(SILENT.to_owned()),
         message: None,
+        failure: None,
     }
 }

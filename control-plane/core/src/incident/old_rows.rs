@@ -37,6 +37,11 @@ impl Incident {
             if self.subject_kind == SubjectKind::Objective {
                 self.details.stage = self.severity as i64;
             }
+            // Versions up to 0.4.0 only stored the delivery error in the summary.
+            if self.subject_kind == SubjectKind::Channel && self.resolved_at.is_none() {
+                self.details.delivery_error =
+                    self.summary.split_once(": ").map(|(_, error)| error.to_owned());
+            }
         }
         if self.resolved_at.is_some() && self.details.end.is_none() {
             self.details.end = Some(end(&self.summary));

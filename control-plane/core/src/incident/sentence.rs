@@ -72,7 +72,10 @@ fn slow(evaluation: &Evaluation) -> String {
 
 /// `; it fails in eu-west: answers 500`.
 fn fails(region: &RegionView) -> String {
-    let seen = region.reason.as_deref().map(|reason| seen(reason, region.message.as_deref()));
+    let seen = region
+        .reason
+        .as_deref()
+        .map(|reason| seen(reason, region.message.as_deref(), region.failure.as_deref()));
     let seen = seen.map(|seen| format!(": {seen}")).unwrap_or_default();
     format!("; it fails in {}{seen}", region.region)
 }
@@ -113,7 +116,11 @@ fn without_data(evaluation: &Evaluation) -> String {
 pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
     let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = with_cause.min_by_key(|region| region.state != RegionState::Down);
-    seen(cause, region.and_then(|region| region.message.as_deref()))
+    seen(
+        cause,
+        region.and_then(|region| region.message.as_deref()),
+        region.and_then(|region| region.failure.as_deref()),
+    )
 }
 
 /// `checkout-api is up again after 3m 20s; it was: connection refused`.

@@ -22,6 +22,7 @@ pub mod suppression;
 
 mod attempt;
 mod channels;
+mod failure_summary;
 mod headline;
 mod labels;
 mod lane;

@@ -6,6 +6,7 @@
 
 use crate::correlation::RegionView;
 use crate::recovery::{EndFacts, EndKind};
+use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -93,6 +94,9 @@ pub struct NoticeRegion {
     pub reason: Option<String>,
     /// One sentence for people.
     pub message: Option<String>,
+    /// The details behind `message`, if the agent sent any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<Box<FailureDetails>>,
 }
 
 impl From<&RegionView> for NoticeRegion {
@@ -103,6 +107,7 @@ impl From<&RegionView> for NoticeRegion {
             since_ms: view.since,
             reason: view.reason.clone(),
             message: view.message.clone(),
+            failure: view.failure.clone(),
         }
     }
 }

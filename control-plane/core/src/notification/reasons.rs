@@ -1,9 +1,12 @@
 //! Explains reasons to people who do not know the list of them.
 
 use super::NoticeRegion;
+use super::failure_summary::summarise;
 use crate::agreement;
 use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOKEN_SERVER, TOO_FEW_REGIONS};
 use crate::heartbeat::REPORT_LOST;
+use hyperverge_protocol::failure::FailureDetails;
+use hyperverge_protocol::legacy;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::redaction::excerpt;
 
@@ -105,34 +108,20 @@ fn words(reason: Reason) -> &'static str {
 }
 
 /// What a check saw, short enough for a subject: `answers 500`, `connection refused`. `message` is
-/// the agent's text, which has the value before what was expected.
-pub fn seen(reason: &str, message: Option<&str>) -> String {
+/// only parsed if there are no `failure` details.
+pub fn seen(reason: &str, message: Option<&str>, failure: Option<&FailureDetails>) -> String {
     if let Some(message) = message.filter(|_| reason == FAILURE_RATE) {
         return message.to_owned();
     }
-    // `the answer breaks the schema: $.id is missing (required)`.
-    if let Some(message) = message.filter(|_| reason == Reason::Schema.as_str()) {
-        return excerpt(message.strip_prefix("the answer ").unwrap_or(message), 3 * SEEN_CHARS);
-    }
-    // `1 of 3 addresses fails (192.0.2.7): answered 502, expected 200`.
-    let addresses = message.filter(|_| reason == Reason::SomeAddresses.as_str());
-    if let Some((which, _)) = addresses.and_then(|message| message.split_once("): ")) {
-        return format!("{which})");
-    }
-    let value = message.and_then(|message| message.split_once(", expected"));
-    let Some((value, rest)) = value.filter(|(value, _)| value.chars().count() <= SEEN_CHARS) else {
-        return phrase(reason);
+    let summary = match failure {
+        // The schema could not be applied, and only the message says why.
+        Some(FailureDetails { observed: None, .. }) if reason == Reason::Schema.as_str() => {
+            message.map(|message| excerpt(message, 3 * SEEN_CHARS))
+        }
+        Some(failure) => summarise(failure, SEEN_CHARS),
+        None => message.and_then(|message| legacy::summary(reason, message, SEEN_CHARS)),
     };
-    let now = [("answered ", "answers "), ("took ", "takes ")];
-    let now = now.iter().find_map(|(then, now)| Some((value.strip_prefix(then)?, *now)));
-    let seen = now.map_or_else(|| value.to_owned(), |(rest, now)| format!("{now}{rest}"));
-    // A slow check ends with `; mostly connecting (880 ms)`.
-    let phase = rest.split_once("; mostly ").and_then(|(_, phase)| phase.split_once(" ("));
-    match phase.filter(|(phase, _)| reason == Reason::Latency.as_str() && phase.len() <= SEEN_CHARS)
-    {
-        Some((phase, _)) => format!("{seen}, mostly {phase}"),
-        None => seen,
-    }
+    summary.unwrap_or_else(|| phrase(reason))
 }
 
 /// What a region with the reason `cause` saw.
@@ -140,7 +129,11 @@ pub fn seen_by(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> 
     let cause = cause?;
     let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = with_cause.min_by_key(|region| region.state != "down");
-    Some(seen(cause, region.and_then(|region| region.message.as_deref())))
+    Some(seen(
+        cause,
+        region.and_then(|region| region.message.as_deref()),
+        region.and_then(|region| region.failure.as_deref()),
+    ))
 }
 
 /// What to do if a monitor cannot be checked because of its agents.

@@ -73,6 +73,7 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
             since_ms: Some(now.saturating_sub(90_000)),
             reason: is_down.then(|| "status".to_owned()),
             message: is_down.then(|| "answered 503, expected 200-299".to_owned()),
+            failure: None,
         }
     };
     let summary = match is_over {

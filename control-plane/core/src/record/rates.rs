@@ -114,7 +114,14 @@ impl Rates {
             return view;
         }
         let (reason, message) = (Some(FAILURE_RATE.to_owned()), rate.message.clone());
-        RegionView { state: rate.state, since: Some(rate.since), reason, message, ..view }
+        RegionView {
+            state: rate.state,
+            since: Some(rate.since),
+            reason,
+            message,
+            failure: None,
+            ..view
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use crate::correlation::{
     Thresholds, Verdict, shows_ability,
 };
 use crate::history::{History, RegionAbility, Revision};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -28,6 +29,7 @@ pub(super) struct Transition {
     pub(super) state: RegionState,
     pub(super) reason: Option<String>,
     pub(super) message: Option<String>,
+    pub(super) failure: Option<Box<FailureDetails>>,
 }
 
 /// The transitions of each region, in order.
@@ -70,7 +72,7 @@ pub(super) fn checks(history: &mut History, read: &Range<i64>) -> BTreeMap<Uuid,
 
 fn success(started_at: i64) -> CheckReport {
     let (outcome, reason, message) = (Outcome::Ok, None, None);
-    CheckReport { slot: 0, confirmation: None, started_at, outcome, reason, message }
+    CheckReport { slot: 0, confirmation: None, started_at, outcome, reason, message, failure: None }
 }
 
 /// The first check of each revision that shows that the region can check the target.
@@ -189,7 +191,8 @@ impl<'a> Timeline<'a> {
                 row.map(|row| (row.reason.clone(), row.message.clone())).unzip();
             let reason =
                 reason.flatten().map(|it| if it == UNTRUSTED { DISTRUSTED.into() } else { it });
-            self.enter(Transition { at, state, reason, message: message.flatten() });
+            let failure = row.and_then(|row| row.failure.clone());
+            self.enter(Transition { at, state, reason, message: message.flatten(), failure });
         }
     }
 
@@ -227,7 +230,13 @@ impl<'a> Timeline<'a> {
         }
         (self.last, self.row) = (None, None);
         let reason = Some(SILENT.to_owned());
-        self.enter(Transition { at, state: RegionState::Unknown, reason, message: None });
+        self.enter(Transition {
+            at,
+            state: RegionState::Unknown,
+            reason,
+            message: None,
+            failure: None,
+        });
     }
 
     fn revoked_within(&self, time: Range<i64>) -> Option<i64> {
@@ -240,7 +249,13 @@ impl<'a> Timeline<'a> {
         let fails = |state| matches!(state, RegionState::Down | RegionState::Degraded);
         let row = self.row.as_ref().filter(|it| fails(it.state) && it.successes > 0);
         if let Some(at) = row.and_then(|row| row.streak_began) {
-            self.enter(Transition { at, state: RegionState::Up, reason: None, message: None });
+            self.enter(Transition {
+                at,
+                state: RegionState::Up,
+                reason: None,
+                message: None,
+                failure: None,
+            });
         }
     }
 

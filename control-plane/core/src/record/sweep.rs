@@ -78,10 +78,17 @@ fn evaluation(
             since: transition.map(|one| one.at),
             reason: transition.and_then(|one| one.reason.clone()),
             message: transition.and_then(|one| one.message.clone()),
+            failure: transition.and_then(|transition| transition.failure.clone()),
         };
         if region.id.is_some_and(|id| history.is_region_distrusted(id, at)) {
             let reason = Some(DISTRUSTED.to_owned());
-            view = RegionView { state: RegionState::Unknown, reason, message: None, ..view };
+            view = RegionView {
+                state: RegionState::Unknown,
+                reason,
+                message: None,
+                failure: None,
+                ..view
+            };
         }
         (rates.apply(view, at), region.no_vote.is_none())
     };

@@ -6,6 +6,7 @@ use super::{
     RejectedRow, SKEW_MS, missed_word,
 };
 use crate::correlation::{CheckReport, ConfirmationMark, SlotReport};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, ResultRow};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -66,6 +67,7 @@ impl RowValidator {
                 outcome,
                 reason,
                 message,
+                failure: row.details.as_ref().and_then(FailureDetails::from_wire).map(Box::new),
             })
         });
         Ok(AcceptedRow { row: stored, outcome, report })

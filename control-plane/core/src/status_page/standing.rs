@@ -260,8 +260,15 @@ mod tests {
         let slow = facts(Verdict::Degraded, NOW);
         let (region, state) = ("eu".to_owned(), RegionState::Degraded);
         let reason = Some(FAILURE_RATE.to_owned());
-        let view =
-            RegionView { region, region_id: None, state, since: None, reason, message: None };
+        let view = RegionView {
+            region,
+            region_id: None,
+            state,
+            since: None,
+            reason,
+            message: None,
+            failure: None,
+        };
         let evaluation = Some(evaluate(vec![view], Quorum::Majority));
         let partial = MonitorFacts { evaluation, ..slow.clone() };
         let states = [&slow, &partial].map(|one| part_state(&[one], false, NOW));

@@ -89,6 +89,7 @@ fn seen(index: usize, slot: i64, outcome: Outcome) -> Arrival {
             outcome,
             reason: reason.map(str::to_owned),
             message: None,
+            failure: None,
         }),
         through: Through::Said(due),
     }

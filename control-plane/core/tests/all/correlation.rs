@@ -29,6 +29,7 @@ fn sight(slot: i64, outcome: Outcome) -> SlotReport {
         outcome,
         reason: reason.map(str::to_owned),
         message: None,
+        failure: None,
     })
 }
 
@@ -160,6 +161,7 @@ fn a_gap_or_another_revision_ends_a_streak() {
         observed_at: Some(100_000),
         reason: Some("connect_refused".into()),
         message: None,
+        failure: None,
     };
     let mut near = StreakCounter::new(1, POLICY, Some(row.clone()), None);
     near.step(&sight(19, Outcome::Fail), 190_000);
@@ -258,7 +260,15 @@ fn seats_are_what_the_specification_names() {
 
 fn region(state: RegionState, since: Option<i64>) -> RegionView {
     let reason = (state == RegionState::Down).then(|| "status".to_owned());
-    RegionView { region: "r".into(), region_id: None, state, since, reason, message: None }
+    RegionView {
+        region: "r".into(),
+        region_id: None,
+        state,
+        since,
+        reason,
+        message: None,
+        failure: None,
+    }
 }
 
 #[test]

@@ -35,6 +35,7 @@ fn view(index: usize, state: RegionState) -> RegionView {
         since: Some(NOW - 60_000 - index as i64),
         reason: reason.map(str::to_owned),
         message: None,
+        failure: None,
     }
 }
 

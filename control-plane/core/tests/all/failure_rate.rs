@@ -65,6 +65,7 @@ impl Fleet {
             outcome: if has_failed { Outcome::Fail } else { Outcome::Ok },
             reason: has_failed.then(|| "status".to_owned()),
             message: has_failed.then(|| with_node("answered 502, expected 2xx", "web-3")),
+            failure: None,
         };
         self.recent.count(Uuid::from_u128(region), &check, &self.rule);
         self.changes.extend((had_rate != self.recent.present().is_some()).then_some(started_at));

@@ -26,6 +26,7 @@ fn vote(states: &[RegionState]) -> Evaluation {
             since: (*state != O).then_some(1_000 + index as i64),
             reason: (*state == D).then(|| "connect_refused".to_owned()),
             message: None,
+            failure: None,
         })
         .collect();
     evaluate(regions, Quorum::Majority)

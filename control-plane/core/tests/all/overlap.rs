@@ -29,6 +29,7 @@ fn check(confirmation: Option<u32>, started_at: i64, outcome: Outcome) -> SlotRe
         outcome,
         reason: reason.map(str::to_owned),
         message: None,
+        failure: None,
     })
 }
 

@@ -17,6 +17,7 @@ fn region(name: &str, state: RegionState, since: i64, message: &str) -> RegionVi
         since: Some(since),
         reason: (state == RegionState::Down).then(|| "connect_refused".into()),
         message: (state == RegionState::Down).then(|| message.into()),
+        failure: None,
     }
 }
 

@@ -34,6 +34,7 @@ impl Monitor {
                 outcome,
                 reason: None,
                 message: None,
+                failure: None,
             };
             self.recent.expire(Some(&rule), started_at);
             self.recent.count(id(region), &check, &rule);

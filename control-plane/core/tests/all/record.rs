@@ -71,7 +71,15 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
                 _ => (Outcome::Fail, Some("status".to_owned())),
             };
             let (started_at, confirmation, message) = (slot * SECOND, None, None);
-            let check = CheckReport { slot, confirmation, started_at, outcome, reason, message };
+            let check = CheckReport {
+                slot,
+                confirmation,
+                started_at,
+                outcome,
+                reason,
+                message,
+                failure: None,
+            };
             let in_force = history.revisions.iter().rfind(|one| one.created_at <= started_at);
             history.arrivals.push(Arrival {
                 received_at: 0,

@@ -75,6 +75,7 @@ fn report(letter: char, slot: i64, started_at: i64) -> SlotReport {
         outcome,
         reason,
         message,
+        failure: None,
     })
 }
 

@@ -126,6 +126,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
             observed_at: Some(now),
             reason: Some("dns_servfail".to_owned()),
             message: None,
+            failure: None,
         };
         let organisation = fixture.organisation;
         states::put_row(&mut tx, organisation, monitor, region, &down).await.unwrap();

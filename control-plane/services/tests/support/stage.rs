@@ -265,6 +265,7 @@ pub(crate) fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Not
         since_ms: Some(1_767_323_045_000),
         reason: (kind != NoticeKind::Resolved).then(|| "connect_refused".into()),
         message: None,
+        failure: None,
     };
     Notice {
         kind,

@@ -7,6 +7,7 @@ use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
 use hyperverge_control_core::history::{Arrival, Through};
 use hyperverge_control_core::series::StoredCheck;
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, MissedReason};
 use std::ops::RangeInclusive;
@@ -86,6 +87,10 @@ pub(super) fn micros(span: Span) -> RangeInclusive<i64> {
 pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Arrival {
     let StoredCheck { received_at, through, row, .. } = check;
     let index = u32::try_from(row.burst_index).unwrap_or(u32::MAX);
+    let failure = match &row.details {
+        Some(details) if messages && row.reason.is_some() => FailureDetails::from_stored(details),
+        _ => None,
+    };
     Arrival {
         received_at,
         region_id: series.region_id,
@@ -97,6 +102,7 @@ pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Ar
             outcome: outcome(row.outcome),
             reason: row.reason,
             message: row.message.filter(|_| messages),
+            failure: failure.map(Box::new),
         }),
         through,
     }

@@ -137,5 +137,6 @@ fn to_view(region: &NoticeRegion) -> Result<RegionView, StoreError> {
         since: region.since_ms,
         reason: region.reason.clone(),
         message: region.message.clone(),
+        failure: region.failure.clone(),
     })
 }

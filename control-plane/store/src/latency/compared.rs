@@ -95,6 +95,7 @@ pub async fn monitors(
                 since: seen.since.unwrap_or(now),
                 reason: seen.reason,
                 message: seen.message,
+                failure: seen.failure,
                 checked_at: check.as_ref().map_or(now, |check| check.started_us / 1_000),
                 address: check.and_then(|check| check.address),
                 slowdown: slowdown.and_then(|mut found| found.pop()),

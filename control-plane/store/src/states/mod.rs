@@ -6,6 +6,7 @@
 mod behind;
 mod delays;
 mod due;
+mod failure;
 mod lasting;
 mod new_verdicts;
 mod overview;

@@ -6,6 +6,7 @@ use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
     NoVote, RegionState, RegionView, Scope, Thresholds, Verdict, view,
 };
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Phases;
 use std::collections::BTreeMap;
@@ -38,6 +39,8 @@ pub struct RegionItem {
     pub last_result_at: Option<i64>,
     pub reason: Option<String>,
     pub message: Option<String>,
+    /// The details behind `message`, if the agent sent any.
+    pub failure: Option<Box<FailureDetails>>,
     pub no_vote: Option<NoVote>,
     /// Of the newest check.
     pub phases: Option<Phases>,
@@ -88,7 +91,7 @@ fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: i64) -> Vec<
         .seats
         .iter()
         .map(|seat| {
-            let RegionView { region, region_id, state, since, reason, message } =
+            let RegionView { region, region_id, state, since, reason, message, failure } =
                 view(seat, stale_after_ms, now);
             let last = region_id.and_then(|id| {
                 newest.remove(&(monitor.monitor_id, id, seat.held.as_ref()?.revision))
@@ -100,6 +103,7 @@ fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: i64) -> Vec<
                 last_result_at: last.as_ref().map(|last| last.started_us / 1_000),
                 reason,
                 message,
+                failure,
                 // A new monitor waits for its assignments, and a paused one has none.
                 no_vote: seat.no_vote.filter(|why| is_checked || *why == NoVote::Revoked),
                 phases: last.as_ref().map(|last| last.phases),

@@ -1,6 +1,6 @@
 //! Reads and writes the rows of regions that are not steadily up.
 
-use super::{Place, ROWS};
+use super::{Place, ROWS, failure};
 use crate::{Row, StoreError, Tx, listed_id, params, rows_text};
 use hyperverge_control_core::correlation::{ConfirmationMarks, StateRow};
 use serde_json::json;
@@ -41,13 +41,13 @@ pub async fn put_rows(
          failures bigint, successes bigint, streak_began bigint, newest_slot bigint,
          newest_at bigint, broken_at bigint, burst_id uuid, burst_index bigint,
          burst_below bigint, observed_at bigint, reason text,
-         message text],
+         message text, failure text],
         "INSERT INTO region_states (organisation_id, monitor_id, region_id, revision,
             state, since, failures, successes, streak_began, newest_slot, newest_at, broken_at,
-            burst_id, burst_index, burst_below, observed_at, reason, message)
+            burst_id, burst_index, burst_below, observed_at, reason, message, failure)
         SELECT $1, l.monitor_id, l.region_id, l.revision, l.state, l.since, l.failures,
             l.successes, l.streak_began, l.newest_slot, l.newest_at, l.broken_at, l.burst_id,
-            l.burst_index, l.burst_below, l.observed_at, l.reason, l.message
+            l.burst_index, l.burst_below, l.observed_at, l.reason, l.message, l.failure
         FROM listed l WHERE TRUE
         ON CONFLICT (organisation_id, monitor_id, region_id) DO UPDATE SET
             revision = excluded.revision, state = excluded.state, since = excluded.since,
@@ -57,7 +57,7 @@ pub async fn put_rows(
             burst_id = excluded.burst_id, burst_index = excluded.burst_index,
             burst_below = excluded.burst_below,
             observed_at = excluded.observed_at, reason = excluded.reason,
-            message = excluded.message");
+            message = excluded.message, failure = excluded.failure");
     for some in rows.chunks(ROWS) {
         let rows = some.iter().map(|(place, row)| {
             json!({
@@ -78,6 +78,7 @@ pub async fn put_rows(
                 "observed_at": row.observed_at,
                 "reason": &row.reason,
                 "message": &row.message,
+                "failure": failure::encode(row),
             })
         });
         tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
@@ -145,6 +146,7 @@ pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
     };
     let since: i64 = row.get("since")?;
+    let message: Option<String> = row.get("message")?;
     Ok(StateRow {
         revision: row.get("revision")?,
         state: row.word("state")?,
@@ -159,6 +161,7 @@ pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
         confirmation: read_marks(row)?,
         observed_at: row.get("observed_at")?,
         reason: row.get("reason")?,
-        message: row.get("message")?,
+        failure: failure::decode(row.get("failure")?, message.as_deref()),
+        message,
     })
 }

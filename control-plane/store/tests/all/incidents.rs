@@ -33,6 +33,7 @@ async fn fail(tx: &mut Tx, fleet: &SmallFleet, monitor: Uuid, region: usize, sin
         observed_at: Some(50_000),
         reason: Some("connect_refused".into()),
         message: None,
+        failure: None,
     };
     let region = fleet.regions[region];
     states::put_row(tx, fleet.organisation_id, monitor, region, &row).await.unwrap();

@@ -27,6 +27,7 @@ fn down(newest_slot: i64) -> StateRow {
         observed_at: Some(newest_slot * 1_000),
         reason: Some("connect_refused".into()),
         message: Some("nobody listens".into()),
+        failure: None,
     }
 }
 

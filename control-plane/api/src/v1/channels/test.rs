@@ -8,6 +8,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_services::notify::{self, TestError};
 use hyperverge_control_store::channels;
+use hyperverge_protocol::legacy;
 
 /// Sends a test message, and returns the result within 20 seconds. This also works for a disabled
 /// channel.
@@ -33,6 +34,11 @@ pub(super) async fn test(
         .map(|one| types::ChannelTestResult {
             recipient: one.recipient,
             accepted: one.accepted,
+            blocked_destination: one
+                .error
+                .as_deref()
+                .and_then(legacy::blocked_address)
+                .map(|address| address.to_string()),
             error: one.error,
         })
         .collect();

@@ -120,6 +120,7 @@ fn incident_view(
             .acknowledged_by
             .map(|id| types::Person { name: incident.acknowledged_as, ..people.person(id) }),
         cause: incident.cause,
+        delivery_error: incident.details.delivery_error,
         group,
         paged: incident.paged && notified,
         notified,

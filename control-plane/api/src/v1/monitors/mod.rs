@@ -6,6 +6,7 @@ mod asked;
 mod check;
 mod create;
 mod delete;
+mod egress;
 pub(super) mod filter;
 mod gate;
 mod get;

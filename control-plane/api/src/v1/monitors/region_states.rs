@@ -1,5 +1,6 @@
 //! The state of a monitor in each region, as answers show it.
 
+use super::egress::blocked_destination;
 use crate::Timestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
@@ -27,6 +28,11 @@ impl FromStored<RegionItem> for types::RegionState {
             state: item.state.into(),
             since: item.since.map(Timestamp),
             last_result_at: item.last_result_at.map(Timestamp),
+            blocked_destination: blocked_destination(
+                item.reason.as_deref(),
+                item.message.as_deref(),
+                item.failure.as_deref(),
+            ),
             reason: item.reason,
             message: item.message,
             no_vote: item.no_vote.map(|why| why.sentence().to_owned()),
@@ -49,7 +55,14 @@ pub(super) fn phases(phases: Phases) -> types::Phases {
 
 /// Reads stored details. `None` if this version cannot read them.
 pub(super) fn read_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
-    wire::Details::decode(stored).ok().map(|details| Details::from_wire(&details).into())
+    let mut details = wire::Details::decode(stored).ok()?;
+
+    // Failure details aren't part of this field, so it is null if nothing else was recorded.
+    let failure_json = std::mem::take(&mut details.failure_json);
+    if !failure_json.is_empty() && details == wire::Details::default() {
+        return None;
+    }
+    Some(Details::from_wire(&details).into())
 }
 
 fn millis(duration: Duration) -> f64 {

@@ -1,5 +1,6 @@
 //! `GET /monitors/{id}/results`.
 
+use super::egress::blocked_destination;
 use super::region_states::{phases, read_details};
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
@@ -10,6 +11,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_store::results::{self, Filter, Outcomes, Position, StoredResult};
 use hyperverge_control_store::{Tx, history, monitors};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::monitor::trace_link;
 use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::Outcome;
@@ -130,6 +132,8 @@ pub(in crate::v1) fn result_view(
     let trace =
         seed.map(|seed| seed.check(result.slot, result.position.burst_id, result.burst_index));
     let trace_id = trace.map(|trace| trace.trace_id_hex());
+    let failure =
+        result.reason.as_ref().and(result.details.as_deref()).and_then(FailureDetails::from_stored);
     types::CheckResult {
         region: result.region,
         agent_id: result.agent_id,
@@ -142,6 +146,11 @@ pub(in crate::v1) fn result_view(
         started_at: Timestamp(result.started_us / 1_000),
         ended_at: Timestamp(result.ended_us / 1_000),
         outcome: history::outcome(result.outcome).into(),
+        blocked_destination: blocked_destination(
+            result.reason.as_deref(),
+            result.message.as_deref(),
+            failure.as_ref(),
+        ),
         reason: result.reason,
         message: result.message,
         phases: phases(result.phases),

@@ -13,6 +13,7 @@ fn region(name: &str, state: &str, reason: Option<&str>) -> NoticeRegion {
         since_ms: Some(0),
         reason: reason.map(str::to_owned),
         message: None,
+        failure: None,
     }
 }
 

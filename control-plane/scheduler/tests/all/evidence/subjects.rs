@@ -75,6 +75,7 @@ async fn fail_a_third(checked: &Checked, now: i64) {
                 outcome,
                 reason: None,
                 message: None,
+                failure: None,
             };
             recent.count(region, &check, &rule);
         }
