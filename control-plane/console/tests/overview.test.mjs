@@ -43,7 +43,7 @@ test("an agent or a channel is listed once, and not if it was meant to stop", ()
   const [agent, channel] = [{ id: "x", region: "eu", lost_at: "t", monitors: 1 }, { id: "c", name: "chat", enabled: true, failing_since: "t" }];
   const both = { agents: [agent], channels: [channel] };
   assert.deepEqual(listed(both), ["Notifications to the channel chat fail", "An agent in eu is offline"]);
-  assert.deepEqual(listed({ ...both, incidents: [incident("eu", "degraded", "region"), incident("c", "degraded", "channel")] }), ["eu", "Notifications to the channel c fail"]);
+  assert.deepEqual(listed({ ...both, incidents: [incident("eu", "degraded", "region"), incident("c", "degraded", "channel")] }), ["Eu", "Notifications to the channel c fail"]);
   assert.deepEqual(listed({ agents: [{ ...agent, draining: true }, { ...agent, ephemeral: true, monitors: 0 }], channels: [{ ...channel, enabled: false }] }), []);
 });
 

@@ -107,7 +107,7 @@ async function formShowsNewRegion(page) {
 /** No test can count on a private name, so the answer is made up here. */
 async function privateNameAsksForItsNetwork(page) {
   const message = "db.internal resolves to an address that this agent's host does not allow ([egress])";
-  const items = [{ region: "local", outcome: "policy", reason: "policy_address", message, phases: {} }];
+  const items = [{ region: "local", outcome: "policy", reason: "policy_address", message, blocked_destination: "db.internal", phases: {} }];
   await page.route(/\/checks\?/, (route) => route.fulfill({ body: `${JSON.stringify({ verdict: "unknown", items, missing: [] })}\n` }), { times: 1 });
   await press(page, "Check from every region");
   for (const [typed, shown] of [["10.0.0.0/8", "10.0.0.0/8"], ["10.0.0.7; id", "ADDRESS"]]) {

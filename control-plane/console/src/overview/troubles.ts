@@ -7,6 +7,8 @@ import type { RegionSummary } from "./regions";
 
 /** More regions are not named. The incident's summary counts them. */
 const NAMED = 6;
+/** Summaries for these subjects never start with a name, so they are safe to capitalise. */
+const CAPITALISED_KINDS = ["agent", "region", "database"];
 
 export interface Trouble {
   /** Only an outage is red. */
@@ -35,12 +37,12 @@ const channelFails = (name: string): string => `Notifications to the channel ${n
 function ofIncident(incident: Incident, monitor?: BoardItem): Trouble {
   const { subject, summary, group } = incident;
   const common = { isOutage: incidentState(incident) === "down", subject: subject.id, since: incident.started_at, to: `/incidents/${incident.id}` };
-  // A channel's summary has a duration that goes stale, and then the receiver's error.
-  if (subject.kind === "channel") return { ...common, what: channelFails(subject.name), notes: [`Last error: ${summary.replace(/^.*?: /, "")}`, UNDELIVERED, ...attention(incident)] };
+  // A channel's summary has a duration that goes stale, so only the delivery error is shown.
+  if (subject.kind === "channel") return { ...common, what: channelFails(subject.name), notes: [`Last error: ${incident.delivery_error ?? summary}`, UNDELIVERED, ...attention(incident)] };
   const failing = incident.regions.filter(({ state }) => state === "down" || state === "degraded").map(({ region }) => region);
   return {
     ...common,
-    what: subject.kind === "monitor" ? summary : summary.replace(/^(the|region|agent) /, (word) => word.charAt(0).toUpperCase() + word.slice(1)),
+    what: CAPITALISED_KINDS.includes(subject.kind) ? summary.charAt(0).toUpperCase() + summary.slice(1) : summary,
     notes: [
       ...(failing.length > 1 && failing.length <= NAMED ? [`In ${failing.join(", ")}`] : []),
       ...attention(incident, monitor?.held_until),

@@ -2,17 +2,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { RegionState } from "../api/types";
-import { isNetwork, refusedAddress, refusedName } from "../egress";
+import { isNetwork, safeDestination } from "../egress";
 import { Command } from "./command";
 import { TextField } from "./inputs";
 
-type Result = Pick<RegionState, "region" | "reason" | "message">;
+type Result = Pick<RegionState, "region" | "blocked_destination">;
 
 /** One box for each destination that agents refused. */
 export function AllowTarget({ results }: { results: Result[] }): JSX.Element {
-  // Other messages may quote the target, which must not choose a command.
-  const refused = results.filter(({ reason }) => reason === "policy_address");
-  const byDestination = Map.groupBy(refused, ({ message }) => refusedAddress(message) ?? refusedName(message));
+  const byDestination = Map.groupBy(results, (result) => safeDestination(result.blocked_destination));
   return <>{[...byDestination].map(([destination, alike]) => destination && <AgentLines key={destination} destination={destination} regions={alike.map(({ region }) => region)} />)}</>;
 }
 
@@ -42,9 +40,8 @@ function AgentLines({ destination, regions }: { destination: string; regions: st
 }
 
 /** For the error of a test message. */
-export function AllowReceiver({ error }: { error: string | null | undefined }): JSX.Element | null {
-  const address = refusedAddress(error);
-  if (!address) return null;
+export function AllowReceiver({ address }: { address: string | null | undefined }): JSX.Element | null {
+  if (!address || !isNetwork(address)) return null;
   return (
     <div class="allow">
       <p><b>{address} is a private address.</b> The control plane sends to it only if its settings allow that.</p>

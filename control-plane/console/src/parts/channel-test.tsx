@@ -11,6 +11,6 @@ export const TestAnswers = ({ name, test }: { name: string; test: ChannelTest })
     <p role="status" class={test.accepted ? "" : "rule"}>
       {test.results.map((one) => `${one.recipient || name}: ${one.accepted ? "received" : (one.error ?? "refused")}`).join("; ")}
     </p>
-    <AllowReceiver error={test.results.find((one) => !one.accepted)?.error} />
+    <AllowReceiver address={test.results.find((one) => !one.accepted)?.blocked_destination} />
   </div>
 );
