@@ -146,3 +146,55 @@ async fn one_certificate_is_a_cause_where_the_failure_is_about_it() {
     })
     .await;
 }
+
+/// Stores a failed check that has failure details but saw no certificate.
+async fn store_failure(scene: &Scene, monitor_id: Uuid, message: &str, trace_seed: u64) {
+    let mut tx = scene.begin().await;
+    let now = tx.now().await.unwrap();
+    let (region_id, agent) = scene.seat(0);
+    let origin = Origin {
+        organisation_id: scene.organisation(),
+        region_id,
+        agent_id: agent.to_owned(),
+        undated: false,
+        received_at: now,
+        complete_through: None,
+    };
+    let details = wire::Details { failure_json: "{}".into(), trace_seed, ..Default::default() };
+    let result = NewResult {
+        monitor_id,
+        revision: 1,
+        slot: now / 60_000,
+        due_us: now * 1_000,
+        started_us: now * 1_000,
+        ended_us: now * 1_000 + 1,
+        outcome: wire::Outcome::Fail as i64,
+        reason: Some("tls_expired".to_owned()),
+        message: Some(message.to_owned()),
+        details: Some(details.encode_to_vec()),
+        ..NewResult::default()
+    };
+    results::insert(&mut tx, &origin, &[result]).await.unwrap();
+    tx.commit().await.unwrap();
+}
+
+#[tokio::test]
+async fn differently_worded_failures_are_grouped_by_certificate() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 2).await;
+        let [a, b] = monitors(&scene, ["a", "b"]).await;
+        reached(&scene, a, "192.0.2.7", Some(0xab)).await;
+        reached(&scene, b, "198.51.100.7", Some(0xab)).await;
+        store_failure(&scene, a, "the certificate has expired", 0).await;
+        store_failure(&scene, b, "Expired TLS certificate", 7).await;
+
+        let mut tx = scene.begin().await;
+        scene.saw_fail(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
+        tx.commit().await.unwrap();
+        scene.round().await;
+
+        let expected = ["2 monitors that serve the certificate abababababababab…"];
+        assert_eq!(titles(&scene).await, expected);
+    })
+    .await;
+}

@@ -5,6 +5,7 @@
 mod command;
 mod notifications;
 mod notified;
+mod rewording;
 mod scenarios;
 mod seeds;
 mod strict;
