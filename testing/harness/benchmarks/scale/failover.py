@@ -14,6 +14,7 @@ from random import Random
 from harness.alerting import Alerting
 from harness.clock import Broken, sleep, sleep_until, wait_for
 from harness.limits import REGIONS, SETTLE_DEADLINE, START_DEADLINE
+from harness.postgres_pair import PostgresPair, postgres_pair
 from harness.programs import ControlPlane
 from harness.spans import Span
 from harness.timeline.checks.history import largest_error
@@ -26,7 +27,6 @@ from harness.timeline.rounds import Round
 from . import ledger
 from .database import number
 from .large import large_installation, start_replicas
-from .postgres_pair import PostgresPair, postgres_pair
 
 SECONDS_PER_EVENT = 1.2
 # At each event, this share of the targets begins to fail.

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::RegionState;
 use hyperverge_e2e::clock::wall;
 use hyperverge_e2e::database::Database;
-use hyperverge_e2e::postgres_pair::PostgresPair;
+use hyperverge_e2e::failover::PostgresPair;
 use hyperverge_e2e::{Bed, Setup, account, say};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::json;
@@ -76,9 +76,9 @@ async fn results_flow_again_after_a_failover_of_postgresql() -> Result<()> {
     let bed = Bed::raise(setup).await?;
     let monitors = load(&bed).await?;
 
-    servers.stop_first().await?;
+    servers.crash_primary().await?;
     tokio::time::sleep(FAULT).await;
-    servers.start_first().await?;
+    servers.restart_primary().await?;
     flows_again(&bed, &monitors[0], "lost PostgreSQL").await?;
 
     servers.fail_over().await?;

@@ -5,7 +5,7 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{Seen, until};
 use hyperverge_e2e::clock::wall;
-use hyperverge_e2e::postgres_pair::PostgresPair;
+use hyperverge_e2e::failover::PostgresPair;
 use hyperverge_e2e::{Bed, Setup, say};
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
     })
     .await?;
 
-    servers.stop_first().await?;
+    servers.crash_primary().await?;
     let stopped_at = wall();
     let (mut seen, mut every) = (0, tokio::time::interval(EVERY));
     while wall() < stopped_at + stopped_for {
@@ -53,7 +53,7 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
         seen += 1;
     }
     say(&format!("{seen} visitors saw the page within {seconds} s"));
-    servers.start_first().await?;
+    servers.restart_primary().await?;
     until("the page has new data", WITHIN, async || {
         let data = data_of(&reqwest::get(&url).await?.text().await?)?;
         Ok(if data > stopped_at + stopped_for {

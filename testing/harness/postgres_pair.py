@@ -1,20 +1,24 @@
-"""A PostgreSQL primary with a synchronous standby, on loopback. The two change places at each failover."""
+"""A PostgreSQL primary with a synchronous standby, on loopback. The two swap roles at each failover.
+
+The Rust scenarios run this module as a child process: see `main`.
+"""
 
 import os
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from harness.addresses import free_address
-from harness.clock import Broken, wait_for
-from harness.database import query
-from harness.limits import START_DEADLINE, STOP_DEADLINE
+from .addresses import free_address
+from .clock import Broken, wait_for
+from .database import query
+from .limits import START_DEADLINE, STOP_DEADLINE
 
-WITH_POSTGRES = Path(__file__).parents[4] / "scripts" / "with-postgres"
+WITH_POSTGRES = Path(__file__).parents[2] / "scripts" / "with-postgres"
 # A promoted server also waits for a standby, so every commit is on two servers. Only processes crash, which needs no fsync.
 SETTINGS = ("synchronous_standby_names=*", "wal_keep_size=256MB", "fsync=off", "max_connections=300")
 
@@ -43,12 +47,14 @@ class PostgresPair:
         for address in list(self.servers):
             self.crash(address)
 
-    def fail_over(self) -> None:
+    def fail_over(self, standby: str | None = None) -> None:
+        """Promotes the standby, and starts a new standby at `standby` or at the old primary's address."""
         self.crash(self.primary)
         self.primary, self.standby = self.standby, self.primary
         if query(url_of(self.primary), "SELECT pg_promote()") != "t":
             raise Broken("the standby was not promoted")
         shutil.rmtree(self.folder / self.standby)
+        self.standby = standby or self.standby
         self.add_standby()
 
     def crash(self, address: str) -> None:
@@ -66,6 +72,9 @@ class PostgresPair:
         """Lets the program fill a data folder, and starts a server on it."""
         if self.spawn(program, *options, "--no-sync", "-D", address).wait(START_DEADLINE) != 0:
             raise Broken(f"{program} failed: {(self.folder / 'log').read_text()[-1_000:]}")
+        self.start(address)
+
+    def start(self, address: str) -> None:
         host, _, port = address.partition(":")
         place = ("-h", host, "-p", port)
         self.servers[address] = self.spawn("postgres", "-D", address, *place, "-k", "", *(f"--{one}" for one in SETTINGS))
@@ -82,3 +91,28 @@ def postgres_pair() -> Iterator[PostgresPair]:
     with tempfile.TemporaryDirectory(prefix="hyperverge-pair-") as folder, closing(PostgresPair(Path(folder))) as pair:
         pair.open()
         yield pair
+
+
+def main() -> None:
+    """Runs one command per line of standard input, and stops the servers at end of file.
+
+    Prints the URLs of the primary and the standby at startup and after each command.
+    """
+    with postgres_pair() as pair:
+        while True:
+            print(f"{url_of(pair.primary)},{url_of(pair.standby)}", flush=True)
+            match sys.stdin.readline().strip():
+                case "":
+                    return
+                case "crash":
+                    pair.crash(pair.primary)
+                case "restart":
+                    pair.start(pair.primary)
+                case "fail-over":
+                    pair.fail_over(standby=free_address("127.0.0.3"))
+                case command:
+                    raise Broken(f"unknown command: {command}")
+
+
+if __name__ == "__main__":
+    main()
