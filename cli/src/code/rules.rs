@@ -15,6 +15,7 @@ use hyperverge_control_core::secrets::named;
 use hyperverge_control_core::status_page::{
     Appearance, Group, MaintenanceNotice, PageLink, Part, PasswordChange, PublicRegion, StatusPage,
 };
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::{Document, Texts, joined};
@@ -149,8 +150,8 @@ fn route(route: Route) -> Vec<FieldProblem> {
 
 /// Judges a window at its own beginning, so that files stay valid when it is over.
 fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
-    let ends_at = window.ends_at.0;
-    let starts_at = window.starts_at.map_or(ends_at - 1, |at| at.0);
+    let ends_at = Timestamp::from(window.ends_at);
+    let starts_at = window.starts_at.map_or(ends_at - TimeDelta::MILLISECOND, Timestamp::from);
     let suppression = Suppression {
         id: Default::default(),
         kind: SuppressionKind::Maintenance,

@@ -6,6 +6,7 @@ use crate::session::{Output, argument, client, optional_argument};
 use anyhow::Result;
 use hyperverge_api_types::{Objective, Page};
 use hyperverge_control_core::objective::{ObjectiveSpec, ObjectiveStatus};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::{elapsed, percent};
 
 /// Commands for objectives.
@@ -111,7 +112,9 @@ impl Resource for Objective {
             return row![self.name, target, self.window, "not calculated", "", "", ""];
         };
         let budget = &state.budget;
-        let time = elapsed(((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64);
+        let time = elapsed(TimeDelta::from_millis(
+            ((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64,
+        ));
         let left = match budget.left {
             Some(left) if left >= 0.0 => format!("{} ({time})", percent(left, 0)),
             Some(_) => format!("none ({time} over)"),

@@ -129,7 +129,7 @@ impl Stage {
 /// Mails last month's report, and returns the month, such as `2026-03`.
 async fn mail_report(client: &Client) -> Result<String> {
     client.post::<IgnoredAny>("report-schedules/monthly/send", &()).await?;
-    let month = Calendar::new(None).previous(CalendarUnit::Month, clock::now().0);
-    let first_day = date::utc(month.start);
+    let month = Calendar::new(None).previous(CalendarUnit::Month, clock::now().into());
+    let first_day = date::utc(month.start.as_millis());
     Ok(format!("{}-{:02}", first_day.year(), first_day.month()))
 }

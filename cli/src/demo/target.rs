@@ -113,7 +113,7 @@ async fn serve(
     let Some(service) = Service::named(&name) else {
         return (StatusCode::NOT_FOUND, "no such service\n");
     };
-    let ms = service.usual_ms(region(&headers)) * variation(clock::now().0, &mut clock::rng());
+    let ms = service.usual_ms(region(&headers)) * variation(clock::now().into(), &mut clock::rng());
     tokio::time::sleep(Duration::from_secs_f64(ms / 1e3)).await;
     reply(name == CHECKOUT && switch.get().fails(region(&headers)))
 }

@@ -65,10 +65,10 @@ pub struct CorrectedSpan {
 impl From<&ManualCorrection> for CorrectedSpan {
     fn from(correction: &ManualCorrection) -> Self {
         Self {
-            id: correction.id,
+            id: correction.id.as_uuid(),
             kind: correction.kind.into(),
-            starts_at: Timestamp(correction.time.start),
-            ends_at: Timestamp(correction.time.end),
+            starts_at: correction.time.start.into(),
+            ends_at: correction.time.end.into(),
             reason: correction.reason.clone(),
         }
     }

@@ -85,9 +85,9 @@ impl ErrorBudget {
             measured,
             left: budget.left(),
             allowed_seconds: budget.allowed_ms.floor() / 1e3,
-            bad_seconds: time.down as f64 / 1e3,
-            good_seconds: (time.up + time.degraded) as f64 / 1e3,
-            unknown_seconds: time.unknown as f64 / 1e3,
+            bad_seconds: time.down.as_secs_f64(),
+            good_seconds: (time.up + time.degraded).as_secs_f64(),
+            unknown_seconds: time.unknown.as_secs_f64(),
         }
     }
 }

@@ -155,7 +155,7 @@ pub struct Repeats {
 impl From<Repeats> for repeat::Repeats {
     fn from(Repeats { on, monthly, time_zone, until }: Repeats) -> Self {
         let time_zone = time_zone.trim().to_owned();
-        Self { on, monthly, time_zone, until: until.map_or(NEVER, |until| until.0) }
+        Self { on, monthly, time_zone, until: until.map_or(NEVER, Into::into) }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Times in requests and answers. Answers use RFC 3339 in UTC with milliseconds.
 
 use hyperverge_control_core::calendar::Calendar;
+use hyperverge_control_core::time;
 use hyperverge_protocol::date;
 use jiff::civil::DateTime;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -11,6 +12,18 @@ use std::fmt;
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(value_type = String, format = DateTime, example = "2026-01-31T12:00:00.000Z"))]
 pub struct Timestamp(pub i64);
+
+impl From<time::Timestamp> for Timestamp {
+    fn from(at: time::Timestamp) -> Self {
+        Self(at.as_millis())
+    }
+}
+
+impl From<Timestamp> for time::Timestamp {
+    fn from(at: Timestamp) -> Self {
+        Self::from_millis(at.0)
+    }
+}
 
 impl fmt::Display for Timestamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -85,7 +98,10 @@ pub fn parse(text: &str) -> Option<i64> {
 pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
     let bare = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
     let local = IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &bare).ok());
-    local.map(|local| calendar.moment(local)).or_else(|| parse(text)).filter(|ms| *ms >= 0)
+    local
+        .map(|local| calendar.moment(local).as_millis())
+        .or_else(|| parse(text))
+        .filter(|ms| *ms >= 0)
 }
 
 /// Whether the text is an offset such as `+0200`, which `date +%z` prints.

@@ -3,6 +3,7 @@
 //! The arguments are the line, its time zone, and the first and the last second.
 
 use hyperverge_control_core::heartbeat::Crontab;
+use hyperverge_control_core::time::Timestamp;
 use jiff::tz::TimeZone;
 use std::error::Error;
 use std::io::{BufWriter, Write};
@@ -13,10 +14,11 @@ fn main() -> Result<(), Box<dyn Error>> {
         return Err("needs four arguments".into());
     };
     let crontab = Crontab::parse(line, TimeZone::get(zone)?).ok_or("the line is refused")?;
-    let (mut at, until) = (from.parse::<i64>()? * 1_000, until.parse::<i64>()? * 1_000);
+    let (mut at, until) =
+        (Timestamp::from_secs(from.parse()?), Timestamp::from_secs(until.parse()?));
     let mut out = BufWriter::new(std::io::stdout());
     while let Some(next) = crontab.next(at).filter(|next| *next <= until) {
-        writeln!(out, "{}", next / 1_000)?;
+        writeln!(out, "{}", next.as_secs())?;
         at = next;
     }
     Ok(out.flush()?)

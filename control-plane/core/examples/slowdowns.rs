@@ -5,6 +5,7 @@
 //! setting gets a line with the numbers of these checks.
 
 use hyperverge_control_core::latency::{Detector, Rule, Sample};
+use hyperverge_control_core::time::TimeDelta;
 use std::error::Error;
 use std::io::Write;
 
@@ -13,8 +14,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     let [kind, interval, settings @ ..] = &arguments[..] else {
         return Err("needs a kind and an interval".into());
     };
-    let shipped =
-        Rule::of(serde_json::from_value(kind.as_str().into())?, interval.parse::<i64>()? * 1_000);
+    let shipped = Rule::of(
+        serde_json::from_value(kind.as_str().into())?,
+        TimeDelta::from_secs(interval.parse()?),
+    );
     let mut samples = Vec::new();
     for line in std::io::read_to_string(std::io::stdin())?.lines() {
         let (seconds, ms) = line.split_once(' ').ok_or("a line needs two numbers")?;

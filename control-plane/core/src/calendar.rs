@@ -1,11 +1,12 @@
 //! Days, weeks and months in a time zone. A clock change makes them shorter or longer.
 
 use crate::notification::repeat::zone;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::date;
+use jiff::ToSpan;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, ToSpan};
 use std::ops::Range;
 
 /// A unit of the calendar.
@@ -48,17 +49,19 @@ impl Calendar {
     }
 
     /// What the clock shows at a moment.
-    pub fn local(&self, at: i64) -> DateTime {
-        Timestamp::from_millisecond(at).map_or(date::utc(at), |at| self.0.to_datetime(at))
+    pub fn local(&self, at: Timestamp) -> DateTime {
+        jiff::Timestamp::from_millisecond(at.as_millis())
+            .map_or(date::utc(at.as_millis()), |at| self.0.to_datetime(at))
     }
 
     /// The first moment at which the clock shows this. A skipped time moves forward with the clock.
-    pub fn moment(&self, local: DateTime) -> i64 {
-        self.0.to_timestamp(local).map_or(date::millis(local), Timestamp::as_millisecond)
+    pub fn moment(&self, local: DateTime) -> Timestamp {
+        let at = self.0.to_timestamp(local);
+        Timestamp::from_millis(at.map_or(date::millis(local), jiff::Timestamp::as_millisecond))
     }
 
     /// The day, week or month of a moment.
-    pub fn period(&self, unit: CalendarUnit, at: i64) -> Range<i64> {
+    pub fn period(&self, unit: CalendarUnit, at: Timestamp) -> Range<Timestamp> {
         let day = self.local(at).date();
         let (first, length) = match unit {
             CalendarUnit::Day => (day, 1.day()),
@@ -71,12 +74,12 @@ impl Calendar {
     }
 
     /// The last day, week or month that is over.
-    pub fn previous(&self, unit: CalendarUnit, now: i64) -> Range<i64> {
-        self.period(unit, self.period(unit, now).start - 1)
+    pub fn previous(&self, unit: CalendarUnit, now: Timestamp) -> Range<Timestamp> {
+        self.period(unit, self.period(unit, now).start - TimeDelta::MILLISECOND)
     }
 
     /// Divides `range` at each midnight.
-    pub fn days(&self, range: &Range<i64>) -> Vec<Range<i64>> {
+    pub fn days(&self, range: &Range<Timestamp>) -> Vec<Range<Timestamp>> {
         let days = self.local(range.start).date().series(1.day());
         let days = days.map(|day| self.midnight(day)..self.midnight(day.saturating_add(1.day())));
         let days = days.take_while(|day| day.start < range.end);
@@ -84,20 +87,22 @@ impl Calendar {
     }
 
     /// `March 2026`, `2 Mar 2026 to 8 Mar 2026`, or the same with times.
-    pub fn describe(&self, range: &Range<i64>) -> String {
-        let text = |at: i64, format: &str| self.local(at).strftime(format).to_string();
-        let is_midnight = |at: i64| self.period(CalendarUnit::Day, at).start == at;
+    pub fn describe(&self, range: &Range<Timestamp>) -> String {
+        let text = |at: Timestamp, format: &str| self.local(at).strftime(format).to_string();
+        let is_midnight = |at: Timestamp| self.period(CalendarUnit::Day, at).start == at;
         if self.period(CalendarUnit::Month, range.start) == *range {
             return text(range.start, "%B %Y");
         }
         let [first, last] = match is_midnight(range.start) && is_midnight(range.end) {
-            true => [range.start, range.end - 1].map(|at| text(at, "%-d %b %Y")),
+            true => {
+                [range.start, range.end - TimeDelta::MILLISECOND].map(|at| text(at, "%-d %b %Y"))
+            }
             false => [range.start, range.end].map(|at| text(at, "%-d %b %Y, %H:%M")),
         };
         if first == last { first } else { format!("{first} to {last}") }
     }
 
-    fn midnight(&self, day: Date) -> i64 {
+    fn midnight(&self, day: Date) -> Timestamp {
         self.moment(day.to_datetime(Time::midnight()))
     }
 }

@@ -29,6 +29,7 @@
 //! | [`trial`] | the result of a monitor that is not saved yet |
 //! | [`generated`] | a made-up past, for the demo and for benchmarks |
 //! | [`sqlite_file`] | the unused bytes of a SQLite file |
+//! | [`time`], [`ids`] | typed timestamps, durations and IDs |
 //! | [`time_text`] | times and durations for people |
 //!
 //! Each planner takes an input that can be written as JSON, and returns a plan with its reasons. So
@@ -49,6 +50,7 @@ pub mod failure_rate;
 pub mod generated;
 pub mod heartbeat;
 pub mod history;
+pub mod ids;
 pub mod incident;
 pub mod latency;
 pub mod liveness;
@@ -71,6 +73,7 @@ pub mod shared_key;
 pub mod sqlite_file;
 pub mod status_page;
 pub mod subject;
+pub mod time;
 pub mod time_text;
 pub mod trace;
 pub mod trial;

@@ -3,14 +3,15 @@
 //! A name selects the whole past of the monitors that have it, or were deleted with it. Labels
 //! select the times in which a monitor had them.
 
+use crate::ids::MonitorId;
 use crate::notification::coverage::{Identity, periods};
 use crate::notification::{Labels, check_labels, has_labels};
+use crate::time::Timestamp;
 use crate::uptime::{ManualCorrection, joined, overlap};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// Names in one selection. Labels can select more.
 pub const NAMES: usize = 200;
@@ -25,10 +26,10 @@ pub struct Selection<'a> {
 /// A monitor that exists or existed.
 #[derive(Debug, Clone)]
 pub struct KnownMonitor {
-    pub id: Uuid,
+    pub id: MonitorId,
     /// In order, up to the present one.
     pub identities: Vec<Identity>,
-    pub deleted_at: Option<i64>,
+    pub deleted_at: Option<Timestamp>,
 }
 
 impl KnownMonitor {
@@ -37,7 +38,7 @@ impl KnownMonitor {
         self.identities.last().map(|last| &last.name)
     }
 
-    pub fn existed_before(&self, at: i64) -> bool {
+    pub fn existed_before(&self, at: Timestamp) -> bool {
         self.identities.first().is_some_and(|first| first.since < at)
     }
 }
@@ -47,7 +48,7 @@ impl KnownMonitor {
 pub struct Member<'a> {
     pub monitor: &'a KnownMonitor,
     /// The times in which it is selected, each with its name and labels then. Never empty.
-    pub parts: Vec<(Range<i64>, &'a Identity)>,
+    pub parts: Vec<(Range<Timestamp>, &'a Identity)>,
 }
 
 impl<'a> Member<'a> {
@@ -63,7 +64,7 @@ impl<'a> Member<'a> {
     }
 
     /// The times in which it had each value of a label.
-    pub fn times_by_value(&self, label: &str) -> BTreeMap<&'a str, Vec<Range<i64>>> {
+    pub fn times_by_value(&self, label: &str) -> BTreeMap<&'a str, Vec<Range<Timestamp>>> {
         let mut times: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (time, identity) in &self.parts {
             if let Some(value) = identity.labels.get(label) {
@@ -74,7 +75,7 @@ impl<'a> Member<'a> {
     }
 
     /// The times in which it is selected.
-    pub fn times(&self) -> Vec<Range<i64>> {
+    pub fn times(&self) -> Vec<Range<Timestamp>> {
         joined(self.parts.iter().map(|(time, _)| time.clone()).collect())
     }
 }
@@ -90,7 +91,11 @@ impl ManualCorrection {
 
 impl Selection<'_> {
     /// The monitors that are selected at some time within `range`.
-    pub fn members<'a>(&self, known: &'a [KnownMonitor], range: &Range<i64>) -> Vec<Member<'a>> {
+    pub fn members<'a>(
+        &self,
+        known: &'a [KnownMonitor],
+        range: &Range<Timestamp>,
+    ) -> Vec<Member<'a>> {
         let member = |monitor: &'a KnownMonitor| {
             let name = monitor.name()?;
             if !self.monitors.is_empty() && !self.monitors.contains(name) {

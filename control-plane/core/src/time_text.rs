@@ -1,13 +1,20 @@
 //! Times and durations as text for people.
 
+use crate::time::{Micros, TimeDelta, Timestamp};
+
 /// `2026-01-02 03:04:05 UTC`.
-pub fn utc(ms: i64) -> String {
-    hyperverge_protocol::date::utc(ms).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+pub fn utc(ms: Timestamp) -> String {
+    hyperverge_protocol::date::utc(ms.as_millis()).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+}
+
+/// Formats a timestamp as RFC 3339 in UTC, such as `2026-01-02T03:04:05.000Z`.
+pub fn rfc3339(at: Timestamp) -> String {
+    hyperverge_protocol::date::rfc3339(at.as_millis())
 }
 
 /// `45s`, `12m 5s`, `3h 20m`, `2d 4h`: the two largest units.
-pub fn elapsed(ms: i64) -> String {
-    let seconds = (ms / 1_000).max(0);
+pub fn elapsed(ms: TimeDelta) -> String {
+    let seconds = ms.as_secs().max(0);
     let parts = [
         (seconds / 86_400, "d"),
         (seconds / 3_600 % 24, "h"),
@@ -25,7 +32,8 @@ pub fn elapsed(ms: i64) -> String {
 }
 
 /// `0.4 ms`, `80 ms`, `2.6 s`.
-pub fn latency(us: i64) -> String {
+pub fn latency(us: Micros) -> String {
+    let us = us.as_micros();
     match us {
         ..9_950 => format!("{:.1} ms", us as f64 / 1e3),
         9_950..999_500 => format!("{:.0} ms", us as f64 / 1e3),
@@ -59,7 +67,7 @@ mod tests {
             (90_061_000, "1d 1h"),
             (-5, "0s"),
         ] {
-            assert_eq!(elapsed(ms), text);
+            assert_eq!(elapsed(TimeDelta::from_millis(ms)), text);
         }
     }
 }

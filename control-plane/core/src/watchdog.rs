@@ -1,7 +1,9 @@
 //! Checks that the way from a result to a notification works.
 
+use crate::time::TimeDelta;
+
 /// A part that is later than this does not work, ms.
-pub const LATE_MS: i64 = 120_000;
+pub const LATE_MS: TimeDelta = TimeDelta::from_mins(2);
 
 /// The signs that each part of the way works.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -13,14 +15,14 @@ pub struct Pulse {
     /// A notification has been failing for too long, and no receiver has accepted any since it was made.
     pub reaches_nobody: bool,
     /// The age of the newest result of any agent with monitors. `None`: no agent has monitors.
-    pub results_age_ms: Option<i64>,
+    pub results_age_ms: Option<TimeDelta>,
     /// How long ago the outbox was last checked.
-    pub outbox_age_ms: i64,
+    pub outbox_age_ms: TimeDelta,
 }
 
 /// The part that does not work, in words.
 pub fn obstacle(pulse: &Pulse) -> Option<&'static str> {
-    let late = |age: i64| age > LATE_MS;
+    let late = |age: TimeDelta| age > LATE_MS;
     if !pulse.is_scheduled {
         return Some("no scheduler evaluates monitors");
     }
@@ -39,6 +41,7 @@ pub fn obstacle(pulse: &Pulse) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ms;
 
     #[test]
     fn each_part_of_the_way_counts() {
@@ -46,10 +49,10 @@ mod tests {
         assert_eq!(obstacle(&well), None);
         for broken in [
             Pulse { is_scheduled: false, ..well.clone() },
-            Pulse { results_age_ms: Some(LATE_MS + 1), ..well.clone() },
+            Pulse { results_age_ms: Some(LATE_MS + ms(1)), ..well.clone() },
             Pulse { reaches_nobody: true, ..well.clone() },
             Pulse { overdue: 1, ..well.clone() },
-            Pulse { outbox_age_ms: LATE_MS + 1, ..well.clone() },
+            Pulse { outbox_age_ms: LATE_MS + ms(1), ..well.clone() },
         ] {
             assert!(obstacle(&broken).is_some(), "{broken:?}");
         }

@@ -3,21 +3,22 @@
 use crate::control::note::Note;
 use crate::scenario::Scenario;
 use crate::world::{Options, World};
+use hyperverge_control_core::ids::{DeliveryId, IncidentId};
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, Circumstances, Content, Notice, NoticeKind, Outgoing, Payload,
     compose,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::time_text::utc;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Runs the scenario and writes down each notification, as a mail and as a webhook's request.
 pub fn page(scenario: &Scenario) -> String {
     let mut world = World::new(scenario, Options { seed: scenario.seed, decides: true });
     world.run();
     let mut page = format!("# {}\n", scenario.description);
-    let mut openings: BTreeMap<Uuid, Notice> = BTreeMap::new();
+    let mut openings: BTreeMap<IncidentId, Notice> = BTreeMap::new();
     for line in &world.lines {
         let Note::Notified(sent) = &line.note else { continue };
         let Some(notice) = &sent.notice else { continue };
@@ -25,7 +26,7 @@ pub fn page(scenario: &Scenario) -> String {
         let channels = sent.channels.iter().map(|channel| world.cast.channels[*channel].as_str());
         let channels: Vec<&str> = channels.collect();
         let outgoing = outgoing(notice, openings.get(&notice.incident_id), &channels, now);
-        let (when, to) = (utc(now), channels.join(", "));
+        let (when, to) = (utc(Timestamp::from_millis(now)), channels.join(", "));
         page.push_str(&format!("\n## {when}, to {to}\n\n"));
         page.push_str(&format!("Subject: **{}**\n\n", outgoing.message.headline));
         let text = outgoing.message.text("(why the reader gets it)");
@@ -39,9 +40,14 @@ pub fn page(scenario: &Scenario) -> String {
 }
 
 fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i64) -> Outgoing {
-    let circumstances = Circumstances { made_at: now, now, replayed: false, standing: None };
+    let circumstances = Circumstances {
+        made_at: Timestamp::from_millis(now),
+        now: Timestamp::from_millis(now),
+        replayed: false,
+        standing: None,
+    };
     Outgoing {
-        id: Uuid::nil(),
+        id: DeliveryId::nil(),
         channel_name: channels.first().copied().unwrap_or_default().to_owned(),
         recipient: String::new(),
         message: compose(notice, opening, &circumstances),

@@ -5,6 +5,7 @@
 //! same under every rule that judges them. ChaCha8 is specified, so a seed means
 //! the same run on every machine and with every version of the generator's crate.
 
+use hyperverge_control_core::ids::Id;
 use rand::rngs::ChaCha8Rng;
 use rand::{Rng, RngExt, SeedableRng};
 use uuid::Uuid;
@@ -54,8 +55,8 @@ impl Random {
     }
 
     /// An id.
-    pub fn id(&mut self) -> Uuid {
-        Uuid::from_u128(self.0.random())
+    pub fn id<I: Id>(&mut self) -> I {
+        I::from_uuid(Uuid::from_u128(self.0.random()))
     }
 
     /// For code that draws by itself.

@@ -5,6 +5,7 @@
 //! same answer and the two are not equal. This must last longer than name servers cache an answer.
 
 use super::{CHECKS, RegionReadings};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
@@ -13,25 +14,25 @@ use std::collections::BTreeSet;
 /// thousand cases, and a false alarm every few days.
 const ANSWERS: i64 = 12;
 /// The longest time over which answers are compared, ms, even if they are cached for longer.
-const LONGEST_MS: i64 = 3_600_000;
+const LONGEST_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// The time over which answers are compared, ms. Name servers cache them for `cached_ms`.
-fn span_ms(spec: &MonitorSpec, cached_ms: i64) -> i64 {
-    let interval = i64::try_from(spec.interval.0.as_millis()).unwrap_or(i64::MAX);
+fn span_ms(spec: &MonitorSpec, cached_ms: TimeDelta) -> TimeDelta {
+    let interval = TimeDelta::from_std(spec.interval.0);
     let checks = i64::from(spec.policy.fail_after).max(ANSWERS).min(CHECKS as i64 - 1);
     let cached = cached_ms.saturating_mul(ANSWERS).min(LONGEST_MS);
     interval.saturating_mul(checks).max(cached)
 }
 
 /// Comparing every n-th check is enough. Returns n.
-pub fn step(spec: &MonitorSpec, cached_ms: i64) -> i64 {
-    let interval = i64::try_from(spec.interval.0.as_millis()).unwrap_or(i64::MAX).max(1);
+pub fn step(spec: &MonitorSpec, cached_ms: TimeDelta) -> i64 {
+    let interval = TimeDelta::from_std(spec.interval.0).max(TimeDelta::MILLISECOND);
     let apart = interval.saturating_mul(CHECKS as i64 - 2);
-    (span_ms(spec, cached_ms) - 1).div_euclid(apart) + 1
+    (span_ms(spec, cached_ms) - TimeDelta::MILLISECOND).div_euclid(apart) + 1
 }
 
 /// Since when two regions see different answers.
-pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionReadings]) -> Option<i64> {
+pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionReadings]) -> Option<Timestamp> {
     let all = regions.iter().flat_map(|region| &region.readings);
     let span = span_ms(spec, all.map(|reading| reading.cached_ms).max()?);
     let seen: Vec<RegionAnswers<'_>> =
@@ -44,7 +45,7 @@ pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionReadings]) -> Option<
 
 /// What a region saw.
 struct RegionAnswers<'a> {
-    since: i64,
+    since: Timestamp,
     answers: BTreeSet<&'a str>,
     /// It was the same each time.
     is_steady: bool,
@@ -52,7 +53,7 @@ struct RegionAnswers<'a> {
 
 impl<'a> RegionAnswers<'a> {
     /// The answers within the last `span` ms. `None` if the region has checked for less than that.
-    fn over(span: i64, region: &'a RegionReadings) -> Option<Self> {
+    fn over(span: TimeDelta, region: &'a RegionReadings) -> Option<Self> {
         let newest = region.readings.last()?;
         // A check may start a little later than it was due.
         let begin = newest.at.saturating_sub(span);

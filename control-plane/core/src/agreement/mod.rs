@@ -8,6 +8,7 @@ mod answers;
 mod reading;
 mod versions;
 
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use serde::{Deserialize, Serialize};
@@ -32,7 +33,7 @@ pub struct Difference {
     /// The revision of the monitor.
     pub revision: i64,
     pub aspect: Aspect,
-    pub since: i64,
+    pub since: Timestamp,
     /// What each region sees, by its name.
     pub seen: BTreeMap<String, String>,
 }
@@ -44,14 +45,15 @@ pub fn compare(
     aspect: Aspect,
     regions: &[RegionReadings],
     before: Option<&Difference>,
-    now: i64,
+    now: Timestamp,
 ) -> Option<Difference> {
     let before = before.filter(|it| (it.revision, it.aspect) == (revision, aspect));
-    let millis = |span: Span| i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX);
+    let millis = |span: Span| TimeDelta::from_std(span.0);
     let cached_ms =
         regions.iter().flat_map(|region| &region.readings).map(|reading| reading.cached_ms);
     // If not every check is compared, the newest of them may be some checks old.
-    let apart = step(spec, cached_ms.max().unwrap_or(0)).saturating_mul(millis(spec.interval));
+    let apart = millis(spec.interval)
+        .saturating_mul(step(spec, cached_ms.max().unwrap_or(TimeDelta::ZERO)));
     let fresh_for = millis(spec.stale_after()).saturating_add(apart);
     let is_fresh = |region: &&RegionReadings| {
         region.readings.last().is_some_and(|newest| (now - newest.at).abs() <= fresh_for)
@@ -83,7 +85,7 @@ impl RegionReadings {
 /// What one region sees while others see something else.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Differing {
-    pub since: i64,
+    pub since: Timestamp,
     pub reason: String,
     pub message: String,
 }

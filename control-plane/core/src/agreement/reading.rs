@@ -1,5 +1,6 @@
 //! What one check saw.
 
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::utc;
 use hyperverge_protocol::monitor::Aspect;
 use hyperverge_protocol::outcome::Details;
@@ -11,20 +12,20 @@ const DIGITS: usize = 12;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reading {
     /// When the check started, ms.
-    pub at: i64,
+    pub at: Timestamp,
     /// The values to compare, one for each answer.
     pub values: Vec<String>,
     /// The value in words.
     pub shown: String,
     /// How long a name server may cache it, ms.
-    pub cached_ms: i64,
+    pub cached_ms: TimeDelta,
 }
 
 /// What a check that started at `at` saw of `aspect`, if anything.
-pub fn reading(aspect: Aspect, at: i64, details: &Details) -> Option<Reading> {
+pub fn reading(aspect: Aspect, at: Timestamp, details: &Details) -> Option<Reading> {
     let of = |value: &str, shown: String| {
         let values = vec![value.to_owned()];
-        (!value.is_empty()).then_some(Reading { at, values, shown, cached_ms: 0 })
+        (!value.is_empty()).then_some(Reading { at, values, shown, cached_ms: TimeDelta::ZERO })
     };
     match aspect {
         Aspect::Answers => {
@@ -35,11 +36,11 @@ pub fn reading(aspect: Aspect, at: i64, details: &Details) -> Option<Reading> {
             };
             let ttl_s = dns.ttl_s.filter(|_| !dns.authoritative).unwrap_or(0);
             let shown = format!("answers {}", values.join(", "));
-            Some(Reading { at, values, shown, cached_ms: i64::from(ttl_s) * 1_000 })
+            Some(Reading { at, values, shown, cached_ms: TimeDelta::from_secs(ttl_s.into()) })
         }
         Aspect::Certificate => {
             let tls = details.tls.as_ref()?;
-            let until = utc(tls.leaf_expires_s.saturating_mul(1_000));
+            let until = utc(Timestamp::from_millis(tls.leaf_expires_s.saturating_mul(1_000)));
             let (digits, issuer) = (short(&tls.fingerprint), &tls.issuer);
             of(&tls.fingerprint, format!("certificate {digits} by {issuer}, good until {until}"))
         }

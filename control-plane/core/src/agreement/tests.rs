@@ -1,4 +1,5 @@
 use super::*;
+use crate::time::units::{ms, ts};
 
 const SECOND: i64 = 1_000;
 
@@ -11,7 +12,7 @@ fn regions(
     let reading = |region: i64, round: i64| {
         let values: Vec<String> = seen(region, round).into_iter().map(str::to_owned).collect();
         let at = round * SECOND + region * SECOND / count;
-        Reading { at, shown: values.join(", "), values, cached_ms: 0 }
+        Reading { at: ts(at), shown: values.join(", "), values, cached_ms: ms(0) }
     };
     let all = (0..count).map(|region| RegionReadings {
         region: format!("r{region}"),
@@ -38,13 +39,13 @@ fn found(
     compare(&spec, 1, spec.agree[0], regions, before, newest(regions))
 }
 
-fn newest(regions: &[RegionReadings]) -> i64 {
+fn newest(regions: &[RegionReadings]) -> Timestamp {
     regions
         .iter()
         .filter_map(|region| region.readings.last())
         .map(|reading| reading.at)
         .max()
-        .unwrap_or(0)
+        .unwrap_or(ts(0))
 }
 
 #[test]
@@ -86,7 +87,7 @@ fn a_difference_lasts_until_every_region_saw_the_same_twice() {
     assert_eq!(after(7), None);
     let spec = spec("certificate", "");
     let revised =
-        compare(&spec, 2, spec.agree[0], &regions(7, 3, until(6)), Some(&before), 7 * SECOND);
+        compare(&spec, 2, spec.agree[0], &regions(7, 3, until(6)), Some(&before), ts(7 * SECOND));
     assert_eq!(revised, None, "of another revision nothing is known");
 }
 
@@ -134,18 +135,18 @@ fn a_region_with_other_answers_is_found() {
 fn answers_that_are_repeated_on_the_way_are_compared_for_longer() {
     let inside = |region, _| vec![if region == 2 { "10.0.0.7" } else { "192.0.2.7" }];
     let mut cached = regions(20, 3, inside);
-    cached[0].readings[3].cached_ms = 60 * SECOND;
+    cached[0].readings[3].cached_ms = ms(60 * SECOND);
     assert!(found("answers", &cached, None).is_none());
     let spec = spec("answers", "");
     assert_eq!(
-        (step(&spec, 0), step(&spec, 60 * SECOND), step(&spec, 86_400 * SECOND)),
+        (step(&spec, ms(0)), step(&spec, ms(60 * SECOND)), step(&spec, ms(86_400 * SECOND))),
         (1, 40, 200)
     );
     for reading in cached.iter_mut().flat_map(|region| &mut region.readings) {
-        reading.at *= 40;
+        reading.at = ts(reading.at.as_millis() * 40);
     }
     assert!(found("answers", &cached, None).is_some());
     // The next check to compare comes 40 s after the newest.
-    let later = newest(&cached) + 39 * SECOND;
+    let later = newest(&cached) + ms(39 * SECOND);
     assert!(compare(&spec, 1, spec.agree[0], &cached, None, later).is_some());
 }

@@ -4,11 +4,16 @@
 //! in the order of time. If a value returns after another one was seen, both are in use.
 
 use super::RegionReadings;
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
 /// Since when two values are in use at the same time.
-pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionReadings], known: bool) -> Option<i64> {
+pub(super) fn differ(
+    spec: &MonitorSpec,
+    regions: &[&RegionReadings],
+    known: bool,
+) -> Option<Timestamp> {
     let (fail_after, recover_after) = (spec.policy.fail_after, spec.policy.recover_after);
     let newest = timeline(regions, if known { recover_after as usize } else { 1 });
     let is_one = newest.windows(2).all(|pair| pair[0].1 == pair[1].1);
@@ -31,7 +36,7 @@ pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionReadings], known: boo
 }
 
 /// The newest `most` checks of each region in the order of time.
-fn timeline<'a>(regions: &[&'a RegionReadings], most: usize) -> Vec<(i64, &'a [String])> {
+fn timeline<'a>(regions: &[&'a RegionReadings], most: usize) -> Vec<(Timestamp, &'a [String])> {
     let newest = regions.iter().flat_map(|region| region.readings.iter().rev().take(most));
     let mut checks: Vec<_> = newest.map(|reading| (reading.at, &reading.values[..])).collect();
     checks.sort_unstable();

@@ -17,10 +17,11 @@ mod slots;
 mod ticks;
 mod versions;
 
+use crate::ids::{MonitorId, RegionId};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 pub use monitors_without_votes::monitors_without_votes;
 pub use placement::Refusal;
@@ -53,10 +54,10 @@ pub struct Input {
 /// A monitor, as the planner needs it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Monitor {
-    pub id: Uuid,
+    pub id: MonitorId,
     pub revision: i64,
     pub enabled: bool,
-    pub interval_ms: i64,
+    pub interval_ms: TimeDelta,
     /// Names, or `*` for all.
     pub regions: BTreeSet<String>,
     /// The capability that an agent needs for this kind of check.
@@ -73,12 +74,12 @@ pub struct Monitor {
 
 impl Monitor {
     /// Takes from a specification what the planner needs.
-    pub fn of(id: Uuid, revision: i64, spec: &MonitorSpec) -> Self {
+    pub fn of(id: MonitorId, revision: i64, spec: &MonitorSpec) -> Self {
         Self {
             id,
             revision,
             enabled: spec.enabled,
-            interval_ms: i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX).max(1),
+            interval_ms: TimeDelta::from_std(spec.interval.0).max(TimeDelta::MILLISECOND),
             // A job reports by itself, so no agent checks it.
             regions: match spec.kind {
                 Kind::Heartbeat => BTreeSet::new(),
@@ -105,7 +106,7 @@ impl Monitor {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Region {
-    pub id: Uuid,
+    pub id: RegionId,
     pub name: String,
     /// `*` leaves it out.
     #[serde(default)]
@@ -115,11 +116,11 @@ pub struct Region {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agent {
     pub id: String,
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub health: Health,
     pub capabilities: BTreeSet<String>,
     /// The results of all its slots up to this time have arrived.
-    pub complete_through: Option<i64>,
+    pub complete_through: Option<Timestamp>,
     /// The agent fails targets that others see healthy (`vantage`), so its results do not count.
     #[serde(default)]
     #[serde(rename = "discredited")]
@@ -147,20 +148,20 @@ pub enum Health {
 /// A current assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Current {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
-    pub predecessor_through: Option<i64>,
+    pub predecessor_through: Option<Timestamp>,
 }
 
 /// The newest assignment of a (monitor, region) that has none now.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ended {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     pub revision: i64,
     pub last_slot: i64,
     pub slots: Slots,
@@ -188,8 +189,8 @@ impl Plan {
 /// The end of a current assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct End {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     pub agent_id: String,
     /// The last slot that it owns. Below its first slot if it never owned one.
     pub last_slot: i64,
@@ -202,14 +203,14 @@ pub struct End {
 /// The beginning of an assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assign {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
     /// How far the previous agent had reported, if it had the same revision.
-    pub predecessor_through: Option<i64>,
+    pub predecessor_through: Option<Timestamp>,
     pub reason: Reason,
 }
 

@@ -6,19 +6,19 @@
 //! loses its agent.
 
 use super::{Agent, Input, Monitor, Plan, Region, seat_names};
+use crate::ids::{MonitorId, RegionId};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
-type Place = (Uuid, Uuid);
+type Place = (MonitorId, RegionId);
 
 /// The enabled monitors that cannot be up after `plan`: the regions without an agent, or with a
 /// distrusted one, could make a quorum. Also those that lose their agent in a region with `plan`,
 /// because their other regions may have no data either. That includes monitors that `input` lacks
 /// because they cannot be read.
-pub fn monitors_without_votes(input: &Input, plan: &Plan) -> BTreeSet<Uuid> {
+pub fn monitors_without_votes(input: &Input, plan: &Plan) -> BTreeSet<MonitorId> {
     let after = After::of(input, plan);
     let enabled = || input.monitors.iter().filter(|monitor| monitor.enabled);
-    let mut found: BTreeSet<Uuid> =
+    let mut found: BTreeSet<MonitorId> =
         enabled().filter(|monitor| after.has_no_vote(monitor)).map(|monitor| monitor.id).collect();
     let left = plan.ends.iter().map(|end| (end.monitor_id, end.region_id));
     found.extend(left.filter(|place| !after.holders.contains_key(place)).map(|(id, _)| id));
@@ -64,7 +64,7 @@ impl<'a> After<'a> {
         !monitor.regions.is_empty() && (count(seats.len()) < needed || count(silent) >= needed)
     }
 
-    fn may_vote(&self, monitor_id: Uuid, region: &str) -> bool {
+    fn may_vote(&self, monitor_id: MonitorId, region: &str) -> bool {
         let region = self.regions.get(region);
         let holder = region.and_then(|region| self.holders.get(&(monitor_id, region.id)));
         let agent = holder.and_then(|id| self.agents.get(id));

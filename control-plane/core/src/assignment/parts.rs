@@ -4,9 +4,9 @@
 //! into the part with the highest range. A part that grows too large is cut, and the other pieces
 //! become new parts. A part never changes its number.
 
+use crate::ids::MonitorId;
 use hyperverge_protocol::limits::{SET_PART_BYTES, SET_PARTS};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// The size of a part while there are few, in bytes. A change encodes and stores a whole part.
 const SMALL_PART_BYTES: usize = 64 * 1024;
@@ -17,36 +17,36 @@ const SMALL_PARTS: usize = SET_PARTS / 2;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Layout {
     /// The lowest id of each part's range, which ends at the next higher one. The lowest of all is nil.
-    firsts: Vec<Uuid>,
+    firsts: Vec<MonitorId>,
 }
 
 impl Layout {
     /// The layout with these lowest ids. `None` if they do not cover every id.
-    pub fn of(firsts: Vec<Uuid>) -> Option<Self> {
-        firsts.contains(&Uuid::nil()).then_some(Self { firsts })
+    pub fn of(firsts: Vec<MonitorId>) -> Option<Self> {
+        firsts.contains(&MonitorId::nil()).then_some(Self { firsts })
     }
 
     /// The lowest id of each part.
-    pub fn firsts(&self) -> &[Uuid] {
+    pub fn firsts(&self) -> &[MonitorId] {
         &self.firsts
     }
 
     /// The part that holds `monitor_id`.
-    pub fn part_of(&self, monitor_id: Uuid) -> usize {
+    pub fn part_of(&self, monitor_id: MonitorId) -> usize {
         let firsts = self.firsts.iter().enumerate();
         let below = firsts.filter(|(_, first)| **first <= monitor_id);
         below.max_by_key(|(_, first)| **first).map_or(0, |(part, _)| part)
     }
 
     /// The ids of `part`.
-    pub fn range(&self, part: usize) -> Range<Uuid> {
+    pub fn range(&self, part: usize) -> Range<MonitorId> {
         let first = self.firsts.get(part).copied().unwrap_or_default();
         let next = self.firsts.iter().filter(|other| **other > first).min();
-        first..next.copied().unwrap_or(Uuid::max())
+        first..next.copied().unwrap_or(MonitorId::max())
     }
 
     /// Adds a part whose ids begin with `first`, and returns its number.
-    pub fn push(&mut self, first: Uuid) -> usize {
+    pub fn push(&mut self, first: MonitorId) -> usize {
         self.firsts.push(first);
         self.firsts.len() - 1
     }
@@ -85,7 +85,7 @@ mod tests {
     #[test]
     fn a_layout_must_cover_the_lowest_id() {
         assert_eq!(Layout::of(Vec::new()), None);
-        assert_eq!(Layout::of(vec![Uuid::from_u128(1)]), None);
+        assert_eq!(Layout::of(vec![MonitorId::from_u128(1)]), None);
     }
 
     proptest! {
@@ -93,11 +93,11 @@ mod tests {
         fn every_monitor_is_in_the_range_of_its_part(
             firsts in prop::collection::btree_set(1u128..1_000, 0..40), id in 0u128..1_000,
         ) {
-            let mut layout = Layout::of(vec![Uuid::nil()]).expect("it covers everything");
+            let mut layout = Layout::of(vec![MonitorId::nil()]).expect("it covers everything");
             for first in firsts.iter().rev() {
-                layout.push(Uuid::from_u128(*first));
+                layout.push(MonitorId::from_u128(*first));
             }
-            let id = Uuid::from_u128(id);
+            let id = MonitorId::from_u128(id);
             let holds = |part: &usize| layout.range(*part).contains(&id);
             let holders: Vec<usize> = (0..layout.firsts().len()).filter(holds).collect();
             prop_assert_eq!(holders, vec![layout.part_of(id)]);

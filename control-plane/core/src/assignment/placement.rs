@@ -1,19 +1,20 @@
 //! Chooses the agent of a region for a monitor, and decides whether the monitor moves to it.
 
 use super::{Agent, Health, Input, Monitor, Reason};
+use crate::ids::{MonitorId, RegionId};
+use crate::time::TimeDelta;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Monitors with a longer interval are not spread. They cause little load, and would be without
 /// data for long if their new agent refused them.
-const SPREAD_INTERVAL_MS: i64 = 900_000;
+const SPREAD_INTERVAL_MS: TimeDelta = TimeDelta::from_mins(15);
 
 /// An agent has answered that it may not or cannot check a monitor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub agent_id: String,
     /// The newest revision that it has refused since its last start.
     pub current_revision: Option<i64>,
@@ -30,13 +31,13 @@ enum Willingness {
 
 /// The agents and their refusals.
 pub(super) struct Placement<'a> {
-    online: BTreeMap<Uuid, Vec<&'a Agent>>,
-    refusals: BTreeMap<(Uuid, &'a str), Option<i64>>,
+    online: BTreeMap<RegionId, Vec<&'a Agent>>,
+    refusals: BTreeMap<(MonitorId, &'a str), Option<i64>>,
 }
 
 impl<'a> Placement<'a> {
     pub(super) fn of(input: &'a Input) -> Self {
-        let mut online: BTreeMap<Uuid, Vec<&Agent>> = BTreeMap::new();
+        let mut online: BTreeMap<RegionId, Vec<&Agent>> = BTreeMap::new();
         for agent in input.agents.iter().filter(|agent| agent.health == Health::Healthy) {
             online.entry(agent.region_id).or_default().push(agent);
         }
@@ -47,7 +48,7 @@ impl<'a> Placement<'a> {
 
     /// The best online agent that is capable. Among equals, rendezvous hashing decides: a score
     /// depends only on agent and monitor, so a change of one agent moves only its own share.
-    pub(super) fn pick(&self, monitor: &Monitor, region_id: Uuid) -> Option<&'a Agent> {
+    pub(super) fn pick(&self, monitor: &Monitor, region_id: RegionId) -> Option<&'a Agent> {
         let online = self.online.get(&region_id)?.iter().copied();
         let capable = online.filter(|agent| monitor.lacking(&agent.capabilities).next().is_none());
         capable.max_by_key(|agent| {
@@ -61,7 +62,7 @@ impl<'a> Placement<'a> {
     pub(super) fn change(
         &self,
         monitor: &Monitor,
-        region_id: Uuid,
+        region_id: RegionId,
         holder: Option<&'a Agent>,
     ) -> Option<(Option<&'a Agent>, Reason)> {
         let best = || self.pick(monitor, region_id);
@@ -107,6 +108,6 @@ fn may_spread(monitor: &Monitor, holder: &Agent, other: &Agent) -> bool {
         && is_trusted
 }
 
-fn score(monitor_id: Uuid, agent_id: &str) -> [u8; 32] {
+fn score(monitor_id: MonitorId, agent_id: &str) -> [u8; 32] {
     Sha256::new().chain_update(monitor_id.as_bytes()).chain_update(agent_id).finalize().into()
 }

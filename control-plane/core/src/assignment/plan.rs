@@ -3,19 +3,20 @@
 use super::placement::Placement;
 use super::slots::first_due;
 use super::{Agent, Assign, Current, End, Ended, Input, Monitor, Plan, Reason, Region, Slots};
+use crate::ids::{MonitorId, RegionId};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::limits::SET_LEAD;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
-const LEAD_MS: i64 = SET_LEAD.as_millis() as i64;
+const LEAD_MS: TimeDelta = TimeDelta::from_millis(SET_LEAD.as_millis() as i64);
 /// If the clock was set back by less than this, assignments stay as they are, ms.
-const SET_BACK_MS: i64 = 3_000;
+const SET_BACK_MS: TimeDelta = TimeDelta::from_secs(3);
 
-type Place = (Uuid, Uuid);
+type Place = (MonitorId, RegionId);
 
 /// Plans the changes at `now` (ms). Once they are applied, planning again returns an empty plan.
-pub fn plan(input: &Input, now: i64) -> Plan {
+pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let facts = Facts::of(input);
     let mut plan = Plan::default();
     let mut wanted = BTreeSet::new();
@@ -76,13 +77,13 @@ impl<'a> Facts<'a> {
     }
 
     /// The regions a monitor runs in, by name.
-    fn scope(&self, monitor: &Monitor) -> Vec<Uuid> {
+    fn scope(&self, monitor: &Monitor) -> Vec<RegionId> {
         self.regions.values().filter(|it| monitor.runs_in(it)).map(|it| it.id).collect()
     }
 
     /// The rank in `scope` and the slots of a region that already has the monitor's present
     /// revision.
-    fn held(&self, monitor: &Monitor, scope: &[Uuid]) -> Option<(u32, Slots)> {
+    fn held(&self, monitor: &Monitor, scope: &[RegionId]) -> Option<(u32, Slots)> {
         (0u32..).zip(scope).find_map(|(rank, region_id)| {
             let current = self.current.get(&(monitor.id, *region_id))?;
             (current.revision == monitor.revision).then_some((rank, current.slots))
@@ -92,9 +93,9 @@ impl<'a> Facts<'a> {
     fn plan_place(
         &self,
         monitor: &Monitor,
-        region_id: Uuid,
+        region_id: RegionId,
         spread: Slots,
-        now: i64,
+        now: Timestamp,
         plan: &mut Plan,
     ) {
         let place = (monitor.id, region_id);
@@ -128,7 +129,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Lets a region that has no result of this revision yet check at `first`.
-    fn hurry(&self, assign: &mut Assign, first: i64) {
+    fn hurry(&self, assign: &mut Assign, first: Timestamp) {
         let place = (assign.monitor_id, assign.region_id);
         let is_able = (self.agents.get(assign.agent_id.as_str()))
             .is_some_and(|agent| agent.capabilities.contains(FIRST_CHECK_CAPABILITY));
@@ -143,7 +144,13 @@ impl<'a> Facts<'a> {
 
     /// Where a monitor continues in a region that had no agent for a while. Within a revision the
     /// anchor stays, and no slot is assigned twice.
-    fn resume(&self, place: Place, monitor: &Monitor, spread: Slots, now: i64) -> (i64, Slots) {
+    fn resume(
+        &self,
+        place: Place,
+        monitor: &Monitor,
+        spread: Slots,
+        now: Timestamp,
+    ) -> (i64, Slots) {
         match self.ended.get(&place) {
             Some(ended) if ended.revision == monitor.revision => {
                 let slots = ended.slots.regular();
@@ -167,25 +174,25 @@ impl<'a> Facts<'a> {
 }
 
 /// The first slot for which a set made now still arrives in time.
-fn cut(slots: Slots, now: i64) -> i64 {
+fn cut(slots: Slots, now: Timestamp) -> i64 {
     slots.first_after(now + LEAD_MS.min(slots.interval_ms))
 }
 
 /// The same, but after `known`, the last slot that was assigned. A slot is assigned twice only if
 /// the clock was set back.
-fn cut_after(slots: Slots, known: i64, now: i64) -> i64 {
+fn cut_after(slots: Slots, known: i64, now: Timestamp) -> i64 {
     let first = cut(slots, now);
     if is_ahead(slots, known + 1, now) { first } else { first.max(known + 1) }
 }
 
 /// Whether the clock was set back since `slot` was assigned.
-fn is_ahead(slots: Slots, slot: i64, now: i64) -> bool {
+fn is_ahead(slots: Slots, slot: i64, now: Timestamp) -> bool {
     let latest = now + LEAD_MS.min(slots.interval_ms) + slots.interval_ms + SET_BACK_MS;
     slots.due(slot) > latest
 }
 
 /// How far results have arrived when the agent changes. `None` if the old agent is distrusted.
-fn reported(current: &Current, holder: Option<&Agent>) -> Option<i64> {
+fn reported(current: &Current, holder: Option<&Agent>) -> Option<Timestamp> {
     if holder.is_some_and(|agent| agent.distrusted) {
         return None;
     }
@@ -199,11 +206,11 @@ fn reported(current: &Current, holder: Option<&Agent>) -> Option<i64> {
 struct Next {
     first_slot: i64,
     slots: Slots,
-    through: Option<i64>,
+    through: Option<Timestamp>,
     reason: Reason,
 }
 
-fn assign(monitor: &Monitor, region_id: Uuid, agent: &Agent, next: &Next) -> Assign {
+fn assign(monitor: &Monitor, region_id: RegionId, agent: &Agent, next: &Next) -> Assign {
     Assign {
         monitor_id: monitor.id,
         region_id,

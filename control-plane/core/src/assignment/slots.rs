@@ -8,30 +8,31 @@
 //! later makes its first check at once: the slot that is under way is due at `first_due_ms`.
 //! The planner then moves the anchor to the next tick; see `ticks.rs`.
 
+use crate::ids::MonitorId;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::limits::SET_LEAD;
 use sha2::{Digest, Sha256};
-use uuid::Uuid;
 
-const LEAD_MS: i64 = SET_LEAD.as_millis() as i64;
+const LEAD_MS: TimeDelta = TimeDelta::from_millis(SET_LEAD.as_millis() as i64);
 /// The first checks of monitors that are planned together are spread over at least this time, ms.
-const APART_MS: i64 = 2_000;
+const APART_MS: TimeDelta = TimeDelta::from_secs(2);
 /// The time that each of many such monitors adds, ms.
-const EACH_MS: i64 = 10;
+const EACH_MS: TimeDelta = TimeDelta::from_millis(10);
 /// A region whose turn comes at most this much later makes no earlier check, ms.
-const SOON_MS: i64 = 3_000;
+const SOON_MS: TimeDelta = TimeDelta::from_secs(3);
 
 /// A monitor with its interval in ms, the rank of the region (from 0), and the number of regions.
-type Place = (Uuid, i64, u32, u32);
+type Place = (MonitorId, TimeDelta, u32, u32);
 
 /// How long after the first region this one checks, ms.
-fn turn((monitor_id, interval_ms, rank, regions): Place) -> i64 {
+fn turn((monitor_id, interval_ms, rank, regions): Place) -> TimeDelta {
     let regions = i64::from(regions.max(1));
     let turn = (i64::from(rank) + number(monitor_id, 1, regions)) % regions;
-    interval_ms.max(1) * turn / regions
+    interval_ms.max(TimeDelta::MILLISECOND) * turn / regions
 }
 
 /// A stable number below `most` from a monitor's id. Each `which` gives another one.
-fn number(monitor_id: Uuid, which: usize, most: i64) -> i64 {
+fn number(monitor_id: MonitorId, which: usize, most: i64) -> i64 {
     let digest = Sha256::digest(monitor_id.as_bytes());
     let mut bytes = [0; 8];
     bytes.copy_from_slice(&digest[8 * which..8 * which + 8]);
@@ -41,23 +42,29 @@ fn number(monitor_id: Uuid, which: usize, most: i64) -> i64 {
 /// When the slots of one (monitor, region, revision) are due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Slots {
-    pub anchor_ms: i64,
+    pub anchor_ms: Timestamp,
     /// At least 1.
-    pub interval_ms: i64,
+    pub interval_ms: TimeDelta,
     /// The slot that is under way at this time is due then, and not at its beginning.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub first_due_ms: Option<i64>,
+    pub first_due_ms: Option<Timestamp>,
 }
 
 /// When the first check of a monitor is due that is planned at `now`, as one of `together`.
-pub(super) fn first_due(monitor_id: Uuid, interval_ms: i64, together: usize, now: i64) -> i64 {
-    let spread = i64::try_from(together).unwrap_or(i64::MAX).saturating_mul(EACH_MS);
-    now + LEAD_MS + 1 + number(monitor_id, 0, spread.max(APART_MS).min(interval_ms))
+pub(super) fn first_due(
+    monitor_id: MonitorId,
+    interval_ms: TimeDelta,
+    together: usize,
+    now: Timestamp,
+) -> Timestamp {
+    let spread = EACH_MS.saturating_mul(i64::try_from(together).unwrap_or(i64::MAX));
+    let offset = number(monitor_id, 0, spread.max(APART_MS).min(interval_ms).as_millis());
+    now + LEAD_MS + TimeDelta::from_millis(1 + offset)
 }
 
 impl Slots {
     /// Slots that are all due at their beginning.
-    pub const fn new(anchor_ms: i64, interval_ms: i64) -> Self {
+    pub const fn new(anchor_ms: Timestamp, interval_ms: TimeDelta) -> Self {
         Self { anchor_ms, interval_ms, first_due_ms: None }
     }
 
@@ -67,16 +74,16 @@ impl Slots {
     }
 
     /// The slots of `monitor_id` in the region of `rank` (from 0) among `regions`.
-    pub fn spread(monitor_id: Uuid, interval_ms: i64, rank: u32, regions: u32) -> Self {
-        let interval_ms = interval_ms.max(1);
-        let phase = number(monitor_id, 0, interval_ms);
+    pub fn spread(monitor_id: MonitorId, interval_ms: TimeDelta, rank: u32, regions: u32) -> Self {
+        let interval_ms = interval_ms.max(TimeDelta::MILLISECOND);
+        let phase = TimeDelta::from_millis(number(monitor_id, 0, interval_ms.as_millis()));
         let step = interval_ms * i64::from(rank) / i64::from(regions.max(1));
-        Self::new((phase + step) % interval_ms, interval_ms)
+        Self::new(Timestamp::UNIX_EPOCH + (phase + step) % interval_ms, interval_ms)
     }
 
     /// The first slot and the slots of an assignment whose first check is due at `first_due_ms`
     /// instead of with `first_slot`. `None` if that gains little.
-    pub(super) fn hurried(self, first_slot: i64, first_due_ms: i64) -> Option<(i64, Self)> {
+    pub(super) fn hurried(self, first_slot: i64, first_due_ms: Timestamp) -> Option<(i64, Self)> {
         let is_far = self.due(first_slot) - first_due_ms > SOON_MS;
         let slots = Self { first_due_ms: Some(first_due_ms), ..self };
         (is_far && self.first_after(first_due_ms) == first_slot).then_some((first_slot - 1, slots))
@@ -89,31 +96,35 @@ impl Slots {
     }
 
     /// The slots if the first region checks at `first`.
-    pub(super) fn after(place: Place, first: i64) -> Self {
-        let interval_ms = place.1.max(1);
-        Self::new((first + turn(place)).rem_euclid(interval_ms), interval_ms)
+    pub(super) fn after(place: Place, first: Timestamp) -> Self {
+        let interval_ms = place.1.max(TimeDelta::MILLISECOND);
+        Self::new(
+            Timestamp::UNIX_EPOCH + (first + turn(place)).rem_euclid(interval_ms),
+            interval_ms,
+        )
     }
 
     /// When `slot` is due.
-    pub fn due(self, slot: i64) -> i64 {
+    pub fn due(self, slot: i64) -> Timestamp {
         let first = self.first_due_ms.filter(|first| self.under_way(*first) == slot);
-        first.unwrap_or(self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms)))
+        first.unwrap_or(self.anchor_ms.saturating_add(self.interval_ms.saturating_mul(slot)))
     }
 
     /// The first slot that is due after `time`.
-    pub fn first_after(self, time: i64) -> i64 {
+    pub fn first_after(self, time: Timestamp) -> i64 {
         let slot = self.under_way(time);
         if self.due(slot) > time { slot } else { slot + 1 }
     }
 
-    fn under_way(self, time: i64) -> i64 {
-        (time - self.anchor_ms).div_euclid(self.interval_ms.max(1))
+    fn under_way(self, time: Timestamp) -> i64 {
+        (time - self.anchor_ms).div_euclid(self.interval_ms.max(TimeDelta::MILLISECOND))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::{ms, ts};
     use proptest::prelude::*;
 
     proptest! {
@@ -122,7 +133,7 @@ mod tests {
             id: u128, interval in 1_000i64..86_400_000, regions in 1u32..65,
         ) {
             let anchors: std::collections::BTreeSet<i64> = (0..regions)
-                .map(|rank| Slots::spread(Uuid::from_u128(id), interval, rank, regions).anchor_ms)
+                .map(|rank| Slots::spread(MonitorId::from_u128(id), ms(interval), rank, regions).anchor_ms.as_millis())
                 .collect();
             prop_assert!(anchors.iter().all(|anchor| (0..interval).contains(anchor)));
             let mut around: Vec<i64> = anchors.iter().copied().collect();
@@ -138,13 +149,13 @@ mod tests {
             id: u128, interval in 1_000i64..86_400_000, regions in 1u32..65,
             now in 0i64..4_000_000_000_000, other: u32,
         ) {
-            let place = |rank| (Uuid::from_u128(id), interval, rank, regions);
-            let first = first_due(Uuid::from_u128(id), interval, 1, now);
+            let place = |rank| (MonitorId::from_u128(id), ms(interval), rank, regions);
+            let first = first_due(MonitorId::from_u128(id), ms(interval), 1, ts(now));
             let slots: Vec<Slots> = (0..regions).map(|rank| Slots::after(place(rank), first)).collect();
-            let due = slots.iter().map(|slots| slots.due(slots.first_after(now + LEAD_MS)));
-            let mut due: Vec<i64> = due.collect();
+            let due = slots.iter().map(|slots| slots.due(slots.first_after(ts(now) + LEAD_MS)));
+            let mut due: Vec<i64> = due.map(Timestamp::as_millis).collect();
             due.sort_unstable();
-            prop_assert!(due[0] <= now + LEAD_MS + APART_MS, "{due:?}");
+            prop_assert!(ts(due[0]) <= ts(now) + LEAD_MS + APART_MS, "{due:?}");
             due.push(due[0] + interval);
             let wanted = interval / i64::from(regions);
             for pair in due.windows(2) {
@@ -163,9 +174,13 @@ mod tests {
             anchor in 0i64..86_400_000, interval in 1_000i64..86_400_000,
             time in 0i64..4_000_000_000_000,
         ) {
-            let slots = Slots { anchor_ms: anchor % interval, interval_ms: interval, first_due_ms: None,};
-            let slot = slots.first_after(time);
-            prop_assert!(slots.due(slot) > time && slots.due(slot - 1) <= time);
+            let slots = Slots {
+                anchor_ms: ts(anchor % interval),
+                interval_ms: ms(interval),
+                first_due_ms: None,
+            };
+            let slot = slots.first_after(ts(time));
+            prop_assert!(slots.due(slot) > ts(time) && slots.due(slot - 1) <= ts(time));
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Compares the versions of a fleet, for an upgrade that begins with a few agents.
 
 use super::{Agent, Current, Health, Monitor, Region};
+use crate::ids::MonitorId;
 use hyperverge_protocol::monitor::{FEATURES, Kind};
 use hyperverge_protocol::{
     ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRACE_CAPABILITY,
     TRIAL_CAPABILITY,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Agents with the same version and the same missing capabilities.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,9 +17,9 @@ pub struct VersionGroup {
     pub lacks: Vec<&'static str>,
     pub agents: Vec<String>,
     /// Monitors of their regions that need such a capability.
-    pub cannot_run: BTreeSet<Uuid>,
+    pub cannot_run: BTreeSet<MonitorId>,
     /// Monitors that only these agents fail, while agents of another group pass.
-    pub fails_alone: BTreeSet<Uuid>,
+    pub fails_alone: BTreeSet<MonitorId>,
 }
 
 /// What is compared.
@@ -63,7 +63,7 @@ fn lacks(agent: &Agent) -> Vec<&'static str> {
     all.filter(|word| !agent.capabilities.contains(*word)).collect()
 }
 
-fn cannot_run(input: &VersionInput<'_>, agents: &[&Agent], lacks: &[&str]) -> BTreeSet<Uuid> {
+fn cannot_run(input: &VersionInput<'_>, agents: &[&Agent], lacks: &[&str]) -> BTreeSet<MonitorId> {
     let has_agent = |region: &&Region| agents.iter().any(|agent| agent.region_id == region.id);
     let regions: Vec<&Region> = input.regions.iter().filter(has_agent).collect();
     let needs =
@@ -75,11 +75,11 @@ fn cannot_run(input: &VersionInput<'_>, agents: &[&Agent], lacks: &[&str]) -> BT
     unable.map(|monitor| monitor.id).collect()
 }
 
-fn fails_alone(input: &VersionInput<'_>, agents: &[&Agent]) -> BTreeSet<Uuid> {
+fn fails_alone(input: &VersionInput<'_>, agents: &[&Agent]) -> BTreeSet<MonitorId> {
     let ours: BTreeSet<&str> = agents.iter().map(|agent| agent.id.as_str()).collect();
     let online = input.agents.iter().filter(|(_, agent)| agent.health == Health::Healthy);
     let online: BTreeSet<&str> = online.map(|(_, agent)| agent.id.as_str()).collect();
-    let monitors = |is_ours: bool, fails: bool| -> BTreeSet<Uuid> {
+    let monitors = |is_ours: bool, fails: bool| -> BTreeSet<MonitorId> {
         let results = input.results.iter().filter(|(held, failing)| {
             let agent = held.agent_id.as_str();
             online.contains(agent) && ours.contains(agent) == is_ours && *failing == fails

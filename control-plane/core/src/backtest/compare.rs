@@ -2,6 +2,7 @@
 
 use super::Outage;
 use crate::correlation::{Scope, Verdict};
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use serde::{Deserialize, Serialize};
 
@@ -37,10 +38,10 @@ pub struct Compared {
     /// The index of the outage in the other list.
     pub other: Option<usize>,
     /// The start of the first failed check in either list.
-    pub first_failed_at: i64,
+    pub first_failed_at: Timestamp,
     /// The time from there to the notification, ms.
-    pub proposed_delay_ms: Option<i64>,
-    pub other_delay_ms: Option<i64>,
+    pub proposed_delay_ms: Option<TimeDelta>,
+    pub other_delay_ms: Option<TimeDelta>,
     pub why: String,
 }
 
@@ -48,7 +49,7 @@ pub struct Compared {
 /// first one of the other list that overlaps it and has no counterpart yet. An open outage never
 /// ends.
 pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
-    let notified = |outages: &[Outage]| -> Vec<(usize, i64)> {
+    let notified = |outages: &[Outage]| -> Vec<(usize, Timestamp)> {
         let paged = outages.iter().enumerate();
         paged.filter_map(|(index, outage)| Some((index, outage.paged_at()?))).collect()
     };
@@ -121,6 +122,6 @@ fn lost(was: &Outage, proposed: &[Outage]) -> (Difference, String) {
 }
 
 fn overlaps(a: &Outage, b: &Outage) -> bool {
-    let end = |outage: &Outage| outage.resolved_at.unwrap_or(i64::MAX);
+    let end = |outage: &Outage| outage.resolved_at.unwrap_or(Timestamp::MAX);
     a.first_failed_at <= end(b) && b.first_failed_at <= end(a)
 }

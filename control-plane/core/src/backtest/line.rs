@@ -2,28 +2,29 @@
 
 use super::{Outage, Page};
 use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
+use crate::ids::IncidentId;
 use crate::incident::{Change, Ending, EventKind, Input, Open, OutagePhase, Plan, end, flap, plan};
 use crate::notification::NoticeKind;
 use crate::paging::{self, Candidate, Send, SuppressionReason, Traits, Waiting};
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The incidents of one monitor under one policy, one after the other.
 #[derive(Debug)]
 pub(super) struct Line {
-    group_wait_ms: i64,
+    group_wait_ms: TimeDelta,
     name: String,
     labels: BTreeMap<String, String>,
     /// When incidents opened or resolved.
     turns: Vec<flap::Turn>,
     /// The monitor flaps, so its incident does not resolve before this time.
-    settle_until: Option<i64>,
+    settle_until: Option<Timestamp>,
     verdict: Verdict,
-    notify_after_ms: i64,
+    notify_after_ms: TimeDelta,
     /// When due notifications were last checked.
-    looked_at: i64,
+    looked_at: Timestamp,
     /// The last open one follows the verdict.
     incidents: Vec<Incident>,
 }
@@ -42,7 +43,7 @@ struct Incident {
 }
 
 impl Line {
-    pub(super) fn new(group_wait_ms: i64) -> Self {
+    pub(super) fn new(group_wait_ms: TimeDelta) -> Self {
         Self {
             group_wait_ms,
             name: String::new(),
@@ -50,8 +51,8 @@ impl Line {
             turns: Vec::new(),
             settle_until: None,
             verdict: Verdict::Unknown,
-            notify_after_ms: 0,
-            looked_at: i64::MIN,
+            notify_after_ms: TimeDelta::ZERO,
+            looked_at: Timestamp::MIN,
             incidents: Vec::new(),
         }
     }
@@ -62,21 +63,21 @@ impl Line {
 
     /// When a notification or a delayed resolution is due next. What still waits after it was due
     /// waits for another verdict.
-    pub(super) fn next_due(&self) -> Option<i64> {
+    pub(super) fn next_due(&self) -> Option<Timestamp> {
         let waiting = self.incidents.iter().flat_map(|incident| &incident.waiting);
         let due = waiting.map(|intent| intent.due_at).chain(self.settle_until);
         due.filter(|at| *at > self.looked_at).min()
     }
 
     /// Asks the planner what `evaluation` changes.
-    pub(super) fn decide(&mut self, spec: &MonitorSpec, evaluation: Evaluation, now: i64) {
+    pub(super) fn decide(&mut self, spec: &MonitorSpec, evaluation: Evaluation, now: Timestamp) {
         if self.name != spec.name || self.labels != spec.labels {
             self.name.clone_from(&spec.name);
             self.labels.clone_from(&spec.labels);
         }
         let first_failing = evaluation.first_failing();
         self.verdict = evaluation.verdict;
-        self.notify_after_ms = spec.policy.notify_after_ms();
+        self.notify_after_ms = TimeDelta::from_millis(spec.policy.notify_after_ms());
         // A backtest compares policies, so it ignores incidents about missing data.
         let input = Input {
             open: self.running().map(|incident| incident.open.clone()),
@@ -95,7 +96,7 @@ impl Line {
     }
 
     /// Ends the open incidents of a monitor that is not checked any more.
-    pub(super) fn end(&mut self, ending: Ending, now: i64) {
+    pub(super) fn end(&mut self, ending: Ending, now: Timestamp) {
         while let Some(open) = self.running().map(|incident| incident.open.clone()) {
             let Some(change) = end(&self.name, &self.labels, &open, ending, now) else { return };
             self.settle_until = None;
@@ -104,7 +105,7 @@ impl Line {
     }
 
     /// Sends what is due, as if there were no other monitor.
-    pub(super) fn settle(&mut self, now: i64) {
+    pub(super) fn settle(&mut self, now: Timestamp) {
         self.looked_at = now;
         let waits = |incident: &Incident| !incident.waiting.is_empty();
         if !self.incidents.iter().any(waits) {
@@ -113,7 +114,7 @@ impl Line {
         let all = (0u128..).zip(&self.incidents).filter(|(_, incident)| waits(incident));
         let candidates = all.map(|(index, incident)| self.candidate(index, incident)).collect();
         let plan = paging::plan(&paging::Input { candidates, ..paging::Input::default() }, now);
-        let at = |id: Uuid| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
+        let at = |id: IncidentId| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
         for send in &plan.sends {
             let Some(incident) = self.incidents.get_mut(at(send.incident_id)) else { continue };
             incident.settled(|event| event == send.event_number || send.folded.contains(&event));
@@ -141,7 +142,7 @@ impl Line {
     fn candidate(&self, index: u128, incident: &Incident) -> Candidate {
         let resolved = incident.outage.resolved_at.is_some();
         Candidate {
-            incident_id: Uuid::from_u128(index),
+            incident_id: IncidentId::from_u128(index),
             subject: SubjectKind::Monitor,
             name: self.name.clone(),
             verdict: self.verdict,
@@ -155,8 +156,8 @@ impl Line {
             waiting: incident.waiting.clone(),
             traits: Traits::default(),
             parents: Vec::new(),
-            interval_ms: 0,
-            recheck_ms: 0,
+            interval_ms: TimeDelta::ZERO,
+            recheck_ms: TimeDelta::ZERO,
             suppression: None,
             others_healthy_at: None,
             notified_by_region: false,
@@ -166,7 +167,7 @@ impl Line {
             is_collected: false,
             was_covered: false,
             severity: None,
-            notify_at: (self.notify_after_ms > 0)
+            notify_at: (self.notify_after_ms > TimeDelta::ZERO)
                 .then(|| incident.open.started_at + self.notify_after_ms),
             ended_at: incident.outage.resolved_at,
         }
@@ -176,7 +177,7 @@ impl Line {
         self.incidents.iter().rfind(|incident| incident.outage.resolved_at.is_none())
     }
 
-    fn apply(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
+    fn apply(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
         if change.kind() == EventKind::Opened {
             self.incidents.push(Incident::opened(&change, now));
         }
@@ -189,7 +190,7 @@ impl Line {
 }
 
 impl Incident {
-    fn opened(change: &Change, now: i64) -> Self {
+    fn opened(change: &Change, now: Timestamp) -> Self {
         Self {
             open: Open::new(change.verdict, change.scope, change.started_at, now),
             event: 0,
@@ -212,12 +213,13 @@ impl Incident {
     }
 
     /// Applies a change as the database does.
-    fn change(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
+    fn change(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
         self.open.flaps = change.flaps(self.open.flaps);
         let relapses = self.open.details.relapses;
         self.open.details = change.details().clone();
         let outage = &mut self.outage;
-        outage.first_failed_at = first_failing.unwrap_or(i64::MAX).min(outage.first_failed_at);
+        outage.first_failed_at =
+            first_failing.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
         if change.kind() == EventKind::Resolved {
             outage.resolved_at = Some(now);
         }
@@ -249,7 +251,7 @@ impl Incident {
         self.refresh();
     }
 
-    fn tell(&mut self, send: &Send, now: i64) {
+    fn tell(&mut self, send: &Send, now: Timestamp) {
         // A backtest compares only notifications of outages and of failure rates.
         let is_news = match send.kind {
             NoticeKind::Resolved => send.opening_included || !self.outage.pages.is_empty(),
@@ -282,7 +284,7 @@ impl Incident {
     }
 
     /// Adds an event to the timeline.
-    fn note(&mut self, now: i64) {
+    fn note(&mut self, now: Timestamp) {
         self.event += 1;
         self.open.changed_at = now;
         if self.open.verdict == Verdict::Down {

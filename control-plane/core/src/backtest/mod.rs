@@ -16,6 +16,7 @@ mod unknown;
 use crate::correlation::{Scope, Verdict};
 use crate::history::{History, Replay, ReplayPolicy};
 use crate::notification::NoticeKind;
+use crate::time::{TimeDelta, Timestamp};
 use line::Line;
 use serde::{Deserialize, Serialize};
 
@@ -27,11 +28,11 @@ pub use unknown::{Read, unknowable};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
     /// When the incident opened, perhaps below the quorum.
-    pub opened_at: i64,
+    pub opened_at: Timestamp,
     /// `None`: still open at the end of the time asked for.
-    pub resolved_at: Option<i64>,
+    pub resolved_at: Option<Timestamp>,
     /// The start of the first failed check in the failing regions.
-    pub first_failed_at: i64,
+    pub first_failed_at: Timestamp,
     /// The worst verdict.
     pub verdict: Verdict,
     /// The widest scope of the worst verdict.
@@ -49,7 +50,7 @@ pub struct Outage {
 
 impl Outage {
     /// When people were first notified of its beginning.
-    pub fn paged_at(&self) -> Option<i64> {
+    pub fn paged_at(&self) -> Option<Timestamp> {
         self.pages.iter().find(|page| page.tells_the_beginning()).map(|page| page.at)
     }
 }
@@ -57,7 +58,7 @@ impl Outage {
 /// A notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
-    pub at: i64,
+    pub at: Timestamp,
     pub kind: NoticeKind,
     /// It was over before people were notified, so one notification reports both.
     pub opening_included: bool,
@@ -76,8 +77,8 @@ impl Page {
 pub fn run(
     history: &History,
     asked: ReplayPolicy<'_>,
-    group_wait_ms: i64,
-    until: i64,
+    group_wait_ms: TimeDelta,
+    until: Timestamp,
 ) -> Vec<Outage> {
     let mut replay = Replay::new(history, asked);
     let mut line = Line::new(group_wait_ms);
@@ -102,7 +103,7 @@ pub fn run(
 }
 
 /// The outages that were open at `from` or later, without earlier notifications.
-pub fn within(outages: Vec<Outage>, from: i64) -> Vec<Outage> {
+pub fn within(outages: Vec<Outage>, from: Timestamp) -> Vec<Outage> {
     let there = |outage: &Outage| outage.resolved_at.is_none_or(|at| at >= from);
     let mut outages: Vec<Outage> = outages.into_iter().filter(there).collect();
     for outage in &mut outages {

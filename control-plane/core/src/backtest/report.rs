@@ -2,6 +2,7 @@
 
 use super::{Compared, Difference, Outage, Read, compare, run, unknowable, within};
 use crate::history::{History, ReplayPolicy};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 
@@ -14,9 +15,9 @@ pub struct Question {
     pub present: MonitorSpec,
     /// Outages and notifications count from here. The history begins earlier, so that streaks and
     /// open incidents are known.
-    pub from: i64,
-    pub until: i64,
-    pub group_wait_ms: i64,
+    pub from: Timestamp,
+    pub until: Timestamp,
+    pub group_wait_ms: TimeDelta,
 }
 
 /// The result of a backtest.

@@ -2,6 +2,7 @@
 
 use crate::correlation::SlotReport;
 use crate::history::History;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -19,7 +20,7 @@ pub struct Read {
     /// Results that are left out because their time is not known.
     pub undated: u64,
     /// When the first of them arrived.
-    pub first_at: Option<i64>,
+    pub first_at: Option<Timestamp>,
 }
 
 /// Sentences for people, the most important first.
@@ -27,7 +28,7 @@ pub fn unknowable(
     history: &History,
     read: &Read,
     proposed: &MonitorSpec,
-    from: i64,
+    from: Timestamp,
 ) -> Vec<String> {
     let mut said = Vec::new();
     match read.first_at {
@@ -64,8 +65,8 @@ pub fn unknowable(
 }
 
 /// How late the first result of a healthy monitor may be.
-fn first_within(spec: &MonitorSpec) -> i64 {
-    i64::try_from(spec.interval.as_millis() * 2).unwrap_or(i64::MAX)
+fn first_within(spec: &MonitorSpec) -> TimeDelta {
+    TimeDelta::from_std(spec.interval.0).saturating_mul(2)
 }
 
 /// The regions that `spec` names and that have no stored results.

@@ -9,6 +9,7 @@
 
 use super::TOKEN_SERVER;
 use super::is_inconclusive;
+use crate::time::Timestamp;
 use crate::words::words;
 use hyperverge_protocol::outcome::Outcome;
 
@@ -35,11 +36,11 @@ impl NoVote {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Ability {
     /// When its first check of the target started that succeeded or failed.
-    pub able_at: Option<i64>,
+    pub able_at: Option<Timestamp>,
     /// An agent refused the check, because its host forbids it or it cannot make it.
     pub has_refused: bool,
     /// When its present assignment began.
-    pub assigned_at: Option<i64>,
+    pub assigned_at: Option<Timestamp>,
     pub is_revoked: bool,
 }
 

@@ -12,10 +12,11 @@
 //! confirmation), so a streak without a confirmation requests one again with its next failures.
 
 use super::{Evaluation, RegionState, Verdict};
+use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 
 /// The time over which the limits count, ms.
-pub const WINDOW_MS: i64 = 60_000;
+pub const WINDOW_MS: TimeDelta = TimeDelta::from_mins(1);
 /// Confirmations in a window that the failures of one agent may request. A dozen show whether the
 /// agent or its targets are at fault.
 pub const PER_ORIGIN: u32 = 12;
@@ -25,13 +26,13 @@ pub const PER_HOST: u32 = 6;
 pub const PER_ORGANISATION: u32 = 240;
 /// The shortest time between two confirmations of one monitor, ms. Otherwise a flapping region
 /// would cause constant checks of its target.
-pub const REST_MS: i64 = 30_000;
+pub const REST_MS: TimeDelta = TimeDelta::from_secs(30);
 /// How long after a streak began its failures may request a confirmation, ms. An earlier
 /// confirmation may block it for most of this time: while it runs, and for [`REST_MS`].
-pub const ASK_AGAIN_MS: i64 = 90_000;
+pub const ASK_AGAIN_MS: TimeDelta = TimeDelta::from_secs(90);
 
 /// The shortest time between two rounds that ask again (`crate::evaluation::plan_recheck`), ms.
-pub const RECHECK_MS: i64 = 10_000;
+pub const RECHECK_MS: TimeDelta = TimeDelta::from_secs(10);
 /// Such a round is stored with this in place of the agent whose failure requested it.
 pub const RECHECK_ORIGIN: &str = "recheck";
 
@@ -41,7 +42,7 @@ pub struct Input {
     /// The monitor's `policy.confirm`.
     pub confirm: bool,
     pub fail_after: u32,
-    pub timeout_ms: i64,
+    pub timeout_ms: TimeDelta,
     /// The evaluation that includes this failure.
     pub evaluation: Evaluation,
     /// Whether the agent that failed is distrusted.
@@ -50,14 +51,14 @@ pub struct Input {
     /// This monitor's newest confirmation.
     pub last: Option<Last>,
     /// When the first failure of the streak started.
-    pub streak_began: i64,
+    pub streak_began: Timestamp,
     pub recent: Recent,
 }
 
 /// A monitor's newest confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Last {
-    pub asked_at: i64,
+    pub asked_at: Timestamp,
     pub active: bool,
 }
 
@@ -97,7 +98,7 @@ pub enum Decision {
         /// An agent stops after this many failures in a row, or after one success.
         failures: u32,
         /// From then on, agents do not start the confirmation and nobody waits for answers, ms.
-        expires_at: i64,
+        expires_at: Timestamp,
     },
     /// Request nothing. The scheduled checks continue.
     #[serde(rename = "keep")]
@@ -159,7 +160,7 @@ impl SkipReason {
 
 /// Explains the word of a [`SkipReason`] in a clause.
 pub fn why_not_asked(reason: &str) -> String {
-    let seconds = REST_MS / 1_000;
+    let seconds = REST_MS.as_secs();
     match reason {
         "active" => "the last confirmation checks were still running".to_owned(),
         "rested" => format!("the last confirmation checks began less than {seconds} s before"),
@@ -179,12 +180,12 @@ pub fn why_not_asked(reason: &str) -> String {
 /// Whether a failed scheduled check at `at` may request a confirmation. It is one of `failures` in
 /// a row since `began`. Later failures may, too, because the refusal of the first may have been
 /// temporary.
-pub fn may_ask(failures: u32, fail_after: u32, began: i64, at: i64) -> bool {
+pub fn may_ask(failures: u32, fail_after: u32, began: Timestamp, at: Timestamp) -> bool {
     failures <= fail_after.max(2) || at - began <= ASK_AGAIN_MS
 }
 
 /// Decides at `now` about a region whose streak of failures began.
-pub fn ask(input: &Input, now: i64) -> Decision {
+pub fn ask(input: &Input, now: Timestamp) -> Decision {
     match kept(input, now) {
         Some(kept) => Decision::Skip(kept),
         None => Decision::Ask {
@@ -194,14 +195,14 @@ pub fn ask(input: &Input, now: i64) -> Decision {
     }
 }
 
-fn kept(input: &Input, now: i64) -> Option<SkipReason> {
+fn kept(input: &Input, now: Timestamp) -> Option<SkipReason> {
     let evaluation = &input.evaluation;
     let seats = evaluation.regions.len();
     // A failure rate may have become a whole outage.
     let undecided = evaluation.of(RegionState::Down).count() < seats || evaluation.is_rate();
     let is_down = evaluation.verdict == Verdict::Down && !evaluation.is_rate();
     // A confirmation in the future was requested before the clock was set back.
-    let rests = |last: &Last| (0..REST_MS).contains(&(now - last.asked_at));
+    let rests = |last: &Last| (TimeDelta::ZERO..REST_MS).contains(&(now - last.asked_at));
     let asked = |last: Last| (input.streak_began..=now).contains(&last.asked_at);
     let rules = [
         (!input.confirm, SkipReason::NotWanted),
@@ -219,22 +220,28 @@ fn kept(input: &Input, now: i64) -> Option<SkipReason> {
 }
 
 /// Whether a round may ask again at `now`.
-pub fn may_recheck(last: Option<Last>, recent: Recent, now: i64) -> bool {
-    let is_busy = |last: Last| last.active || (0..RECHECK_MS / 2).contains(&(now - last.asked_at));
+pub fn may_recheck(last: Option<Last>, recent: Recent, now: Timestamp) -> bool {
+    let is_busy = |last: Last| {
+        last.active || (TimeDelta::ZERO..RECHECK_MS / 2).contains(&(now - last.asked_at))
+    };
     !last.is_some_and(is_busy) && recent.allows_recheck()
 }
 
 /// How long a confirmation may take, ms: its checks with a second between them, one check that was
 /// already running, and the transmission.
-pub fn lasts_ms(failures: u32, timeout_ms: i64) -> i64 {
+pub fn lasts_ms(failures: u32, timeout_ms: TimeDelta) -> TimeDelta {
     let checks = i64::from(failures).saturating_add(1);
-    checks.saturating_mul(timeout_ms.saturating_add(1_000)).saturating_add(10_000)
+    timeout_ms
+        .saturating_add(TimeDelta::from_secs(1))
+        .saturating_mul(checks)
+        .saturating_add(TimeDelta::from_secs(10))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::correlation::{RegionView, evaluate};
+    use crate::time::units::{ms, ts};
     use hyperverge_protocol::monitor::Quorum;
     use strum::VariantArray as _;
 
@@ -251,11 +258,11 @@ mod tests {
         Input {
             confirm: true,
             fail_after: 2,
-            timeout_ms: 10_000,
+            timeout_ms: ms(10_000),
             evaluation: evaluate(regions.collect(), Quorum::Majority),
             distrusted: false,
             last: None,
-            streak_began: 50_000,
+            streak_began: ts(50_000),
             recent: Recent::default(),
         }
     }
@@ -263,10 +270,10 @@ mod tests {
     #[test]
     fn a_first_failure_asks_and_says_for_how_long() {
         use RegionState::{Down, Up};
-        let asked = ask(&input(&[Up, Up, Up]), 1_000);
-        assert_eq!(asked, Decision::Ask { failures: 2, expires_at: 44_000 });
+        let asked = ask(&input(&[Up, Up, Up]), ts(1_000));
+        assert_eq!(asked, Decision::Ask { failures: 2, expires_at: ts(44_000) });
         // With `fail_after` 1 the first region is already down, but the others are still checked.
-        assert!(matches!(ask(&input(&[Down, Up, Up]), 0), Decision::Ask { .. }));
+        assert!(matches!(ask(&input(&[Down, Up, Up]), ts(0)), Decision::Ask { .. }));
     }
 
     #[test]
@@ -286,7 +293,7 @@ mod tests {
         let kept = |change: fn(&mut Input)| {
             let mut input = input(&[Up, Up, Up]);
             change(&mut input);
-            match ask(&input, 100_000) {
+            match ask(&input, ts(100_000)) {
                 Decision::Skip(kept) => Some(kept),
                 Decision::Ask { .. } => None,
             }
@@ -295,45 +302,45 @@ mod tests {
         assert_eq!(kept(|i| i.distrusted = true), Some(SkipReason::Distrusted));
         let last = |asked_at, active| Some(Last { asked_at, active });
         assert_eq!(
-            kept(|i| i.last = Some(Last { asked_at: 1, active: true })),
+            kept(|i| i.last = Some(Last { asked_at: ts(1), active: true })),
             Some(SkipReason::Active)
         );
         assert_eq!(
-            kept(|i| i.last = Some(Last { asked_at: 50_000, active: false })),
+            kept(|i| i.last = Some(Last { asked_at: ts(50_000), active: false })),
             Some(SkipReason::Asked)
         );
         let mut recent = input(&[Up, Up]);
-        recent.streak_began = 80_000;
-        recent.last = last(70_001, false);
-        assert_eq!(ask(&recent, 100_000), Decision::Skip(SkipReason::Rested));
+        recent.streak_began = ts(80_000);
+        recent.last = last(ts(70_001), false);
+        assert_eq!(ask(&recent, ts(100_000)), Decision::Skip(SkipReason::Rested));
         for asked_at in [70_000, 100_001] {
-            recent.last = last(asked_at, false);
-            assert!(matches!(ask(&recent, 100_000), Decision::Ask { .. }));
+            recent.last = last(ts(asked_at), false);
+            assert!(matches!(ask(&recent, ts(100_000)), Decision::Ask { .. }));
         }
-        recent.last = last(70_000, false);
-        assert!(matches!(ask(&recent, 100_000), Decision::Ask { .. }));
+        recent.last = last(ts(70_000), false);
+        assert!(matches!(ask(&recent, ts(100_000)), Decision::Ask { .. }));
         assert_eq!(kept(|i| i.recent.of_origin = PER_ORIGIN), Some(SkipReason::OriginCap));
         assert_eq!(kept(|i| i.recent.of_host = PER_HOST), Some(SkipReason::HostCap));
         assert_eq!(
             kept(|i| i.recent.of_organisation = PER_ORGANISATION),
             Some(SkipReason::OrganisationCap)
         );
-        assert_eq!(ask(&input(&[Down, Down, Up]), 0), Decision::Skip(SkipReason::AlreadyDown));
-        assert_eq!(ask(&input(&[]), 0), Decision::Skip(SkipReason::NothingToAsk));
+        assert_eq!(ask(&input(&[Down, Down, Up]), ts(0)), Decision::Skip(SkipReason::AlreadyDown));
+        assert_eq!(ask(&input(&[]), ts(0)), Decision::Skip(SkipReason::NothingToAsk));
     }
     #[test]
     fn a_streak_that_was_refused_asks_again_until_it_was_asked_about() {
         use RegionState::Up;
         // A short failure requested a confirmation just before the outage began.
         let mut outage = input(&[Up, Up, Up]);
-        outage.last = Some(Last { asked_at: 90_000, active: false });
-        outage.streak_began = 100_000;
-        assert_eq!(ask(&outage, 101_000), Decision::Skip(SkipReason::Rested));
-        assert!(may_ask(3, 2, 100_000, 120_000));
-        assert!(matches!(ask(&outage, 120_000), Decision::Ask { .. }));
-        outage.last = Some(Last { asked_at: 120_000, active: false });
-        assert_eq!(ask(&outage, 160_000), Decision::Skip(SkipReason::Asked));
-        assert!(may_ask(2, 2, 100_000, 400_000), "with a long interval the next one");
-        assert!(!may_ask(3, 2, 100_000, 400_000), "not for ever");
+        outage.last = Some(Last { asked_at: ts(90_000), active: false });
+        outage.streak_began = ts(100_000);
+        assert_eq!(ask(&outage, ts(101_000)), Decision::Skip(SkipReason::Rested));
+        assert!(may_ask(3, 2, ts(100_000), ts(120_000)));
+        assert!(matches!(ask(&outage, ts(120_000)), Decision::Ask { .. }));
+        outage.last = Some(Last { asked_at: ts(120_000), active: false });
+        assert_eq!(ask(&outage, ts(160_000)), Decision::Skip(SkipReason::Asked));
+        assert!(may_ask(2, 2, ts(100_000), ts(400_000)), "with a long interval the next one");
+        assert!(!may_ask(3, 2, ts(100_000), ts(400_000)), "not for ever");
     }
 }

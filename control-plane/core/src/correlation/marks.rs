@@ -3,13 +3,13 @@
 //! Two checks of a confirmation may run at the same time, and batches may arrive in another order.
 //! So a check may arrive after one with a higher index.
 
+use crate::ids::ConfirmationId;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 /// One check of a confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationMark {
-    pub id: Uuid,
+    pub id: ConfirmationId,
     /// The first check has the index 1.
     pub index: u32,
 }
@@ -17,7 +17,7 @@ pub struct ConfirmationMark {
 /// The checks of one confirmation that were counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationMarks {
-    pub id: Uuid,
+    pub id: ConfirmationId,
     /// The highest index that was counted.
     pub index: u32,
     /// Bit k is set if the check `index - k` was counted. Checks below the last bit count as
@@ -75,7 +75,7 @@ mod tests {
     proptest! {
         #[test]
         fn each_check_is_counted_once_in_any_order(indices in prop::collection::vec(1u32..60, 0..90)) {
-            let id = Uuid::from_u128(1);
+            let id = ConfirmationId::from_u128(1);
             let mut marks: Option<ConfirmationMarks> = None;
             let mut counted = std::collections::BTreeSet::new();
             for index in indices {
@@ -86,14 +86,14 @@ mod tests {
                 );
                 marks = ConfirmationMarks::newest(marks, Some(mark));
             }
-            let other = ConfirmationMark { id: Uuid::from_u128(2), index: 1 };
+            let other = ConfirmationMark { id: ConfirmationId::from_u128(2), index: 1 };
             prop_assert!(!marks.is_some_and(|marks| marks.holds(other)));
         }
     }
 
     #[test]
     fn what_lies_far_below_counts_as_counted() {
-        let id = Uuid::from_u128(1);
+        let id = ConfirmationId::from_u128(1);
         let marks = ConfirmationMarks::newest(None, Some(ConfirmationMark { id, index: 100 }));
         let holds = |index| marks.is_some_and(|marks| marks.holds(ConfirmationMark { id, index }));
         assert_eq!([36, 37, 99, 100].map(holds), [true, false, false, true]);

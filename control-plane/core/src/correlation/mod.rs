@@ -17,6 +17,7 @@ mod streak;
 mod verdict;
 mod view;
 
+use crate::time::TimeDelta;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -109,7 +110,7 @@ pub struct Thresholds {
     /// Successes in a row before it is up again; 1 or more.
     pub recover_after: u32,
     /// An older observation says nothing about the present state.
-    pub stale_after_ms: i64,
+    pub stale_after_ms: TimeDelta,
 }
 
 impl Thresholds {
@@ -118,7 +119,7 @@ impl Thresholds {
         Self {
             fail_after: spec.policy.fail_after.max(1),
             recover_after: spec.policy.recover_after.max(1),
-            stale_after_ms: i64::try_from(spec.stale_after().as_millis()).unwrap_or(i64::MAX),
+            stale_after_ms: TimeDelta::from_std(spec.stale_after().0),
         }
     }
 }

@@ -16,15 +16,16 @@
 //! report joins the streak that it belongs to, see [`StreakCounter::step`].
 
 use super::{ConfirmationMark, ConfirmationMarks, DISTRUSTED, RegionState, Thresholds};
-use hyperverge_protocol::failure::FailureDetails;
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::failure::{FailureDetails};
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 /// Observations older than this never change a state, ms.
-pub const HISTORY_AFTER_MS: i64 = 600_000;
+pub const HISTORY_AFTER_MS: TimeDelta = TimeDelta::from_mins(10);
 /// An observation further in the future comes from before the clock was set back, ms. The clock
 /// error of an agent is smaller.
-const AHEAD_MS: i64 = 10_000;
+const AHEAD_MS: TimeDelta = TimeDelta::from_secs(10);
 
 /// The stored state of a region that is not steadily up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,21 +34,21 @@ pub struct StateRow {
     pub state: RegionState,
     /// Start of the first observation of the streak that led to `state`. `None`: before the stored
     /// data begins.
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
     pub failures: u32,
     pub successes: u32,
-    pub streak_began: Option<i64>,
+    pub streak_began: Option<Timestamp>,
     pub newest_slot: i64,
     /// Start of the newest counted observation, conclusive or not.
-    pub newest_at: Option<i64>,
+    pub newest_at: Option<Timestamp>,
     /// Start of the newest observation that broke a streak, such as a success after failures.
     /// Observations that started before it belong to no streak.
-    pub broken_at: Option<i64>,
+    pub broken_at: Option<Timestamp>,
     /// The counted checks of the newest confirmation.
     #[serde(rename = "burst")]
     pub confirmation: Option<ConfirmationMarks>,
     /// Start of the newest conclusive observation.
-    pub observed_at: Option<i64>,
+    pub observed_at: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
@@ -102,7 +103,7 @@ pub struct CheckReport {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "burst")]
     pub confirmation: Option<ConfirmationMark>,
-    pub started_at: i64,
+    pub started_at: Timestamp,
     pub outcome: Outcome,
     pub reason: Option<String>,
     pub message: Option<String>,
@@ -132,10 +133,10 @@ impl SlotReport {
 
     /// Reports are counted in this order. A scheduled check starts some time after its slot was
     /// due, and a confirmation check may start in between.
-    pub fn order(&self) -> (i64, i64) {
+    pub fn order(&self) -> (i64, Timestamp) {
         match self {
             Self::Check(check) => (check.slot, check.started_at),
-            Self::Missed { last_slot, .. } => (*last_slot, i64::MIN),
+            Self::Missed { last_slot, .. } => (*last_slot, Timestamp::MIN),
         }
     }
 
@@ -145,7 +146,7 @@ impl SlotReport {
     }
 
     /// Whether it is a scheduled check that is too old to change a state.
-    pub fn is_history(&self, now: i64) -> bool {
+    pub fn is_history(&self, now: Timestamp) -> bool {
         self.check()
             .is_some_and(|it| it.confirmation.is_none() && now - it.started_at > HISTORY_AFTER_MS)
     }
@@ -165,7 +166,7 @@ pub struct Newest {
     /// The newest slot whose scheduled check is stored.
     pub slot: i64,
     /// When the newest check started, scheduled or not.
-    pub started_at: i64,
+    pub started_at: Timestamp,
 }
 
 impl CheckReport {
@@ -238,7 +239,7 @@ impl StreakCounter {
     ///
     /// A failure that started before the newest counted check can still join the present failures,
     /// unless a success started after it. A success never changes what started after it.
-    pub fn step(&mut self, step: &SlotReport, now: i64) -> Taken {
+    pub fn step(&mut self, step: &SlotReport, now: Timestamp) -> Taken {
         self.forget_the_future(now);
         match step {
             SlotReport::Missed { last_slot, reason } => {
@@ -266,8 +267,8 @@ impl StreakCounter {
 
     /// Forgets times in the future, which come from before the clock was set back. Otherwise new
     /// results would not count until the clock reaches those times.
-    fn forget_the_future(&mut self, now: i64) {
-        let ahead = |at: i64| at.saturating_sub(now) > AHEAD_MS;
+    fn forget_the_future(&mut self, now: Timestamp) {
+        let ahead = |at: Timestamp| at.saturating_since(now) > AHEAD_MS;
         self.newest = self.newest.filter(|newest| !ahead(newest.started_at));
         if let Some(row) = self.row.take_if(|row| row.newest_at.is_some_and(ahead)) {
             let row = StateRow { newest_at: None, broken_at: None, confirmation: None, ..row };
@@ -294,7 +295,7 @@ impl StreakCounter {
     }
 
     /// Counts a check that started before the newest counted one.
-    fn count_late_report(&mut self, check: &CheckReport, newest_at: i64) -> Taken {
+    fn count_late_report(&mut self, check: &CheckReport, newest_at: Timestamp) -> Taken {
         let slot = self.newest_slot_with(check);
         let Some(row) = &mut self.row else { return Taken::History };
         let apart = newest_at - check.started_at > self.thresholds.stale_after_ms;
@@ -375,7 +376,7 @@ impl StreakCounter {
 
     /// A new row. The region was steadily up if there is a recent observation, and unknown
     /// otherwise.
-    fn fresh(&self, slot: i64, started_at: Option<i64>) -> StateRow {
+    fn fresh(&self, slot: i64, started_at: Option<Timestamp>) -> StateRow {
         let recent = |newest: &Newest| {
             started_at.is_none_or(|at| at - newest.started_at <= self.thresholds.stale_after_ms)
         };
@@ -400,7 +401,7 @@ impl StreakCounter {
     }
 
     /// Ends a streak whose newest observation is stale.
-    fn end_stale_streak(&mut self, started_at: i64) {
+    fn end_stale_streak(&mut self, started_at: Timestamp) {
         let stale_after = self.thresholds.stale_after_ms;
         let Some(row) = &mut self.row else { return };
         let Some(observed_at) = row.observed_at else { return };
@@ -484,7 +485,7 @@ fn move_down(row: &mut StateRow, state: RegionState, needed: u32) {
     }
 }
 
-fn count_success(row: &mut StateRow, started_at: i64) {
+fn count_success(row: &mut StateRow, started_at: Timestamp) {
     row.failures = 0;
     row.successes = row.successes.saturating_add(1);
     if row.successes == 1 {

@@ -1,6 +1,7 @@
 //! Computes the verdict from the states of a monitor's regions.
 
 use super::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Reason;
 use serde::{Deserialize, Serialize};
@@ -16,7 +17,7 @@ pub struct Evaluation {
     /// `None` while nothing fails.
     pub scope: Option<Scope>,
     /// When the deciding region entered its state. `None`: before the stored data begins.
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
     /// Regions with a vote.
     pub seats: u32,
     /// The quorum: regions that make the monitor down.
@@ -35,11 +36,11 @@ pub struct Evaluation {
     pub is_prolonged: bool,
     /// When a region that is down last saw it fail. Only set below the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failed_at: Option<i64>,
+    pub failed_at: Option<Timestamp>,
     /// When a degraded region last exceeded `warn.latency`, unless it has begun to recover. Only set
     /// while the verdict is up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub slow_at: Option<i64>,
+    pub slow_at: Option<Timestamp>,
     /// Failures are scattered, so a recovery may be chance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_in_doubt: bool,
@@ -61,7 +62,7 @@ impl Evaluation {
     }
 
     /// When the first region went down, for an incident below the quorum.
-    pub fn first_failing(&self) -> Option<i64> {
+    pub fn first_failing(&self) -> Option<Timestamp> {
         self.of(RegionState::Down).filter_map(|region| region.since).min()
     }
 
@@ -77,7 +78,7 @@ impl Evaluation {
     }
 
     /// When too few regions were left failing for the verdict `before`, if that is known.
-    pub fn end_of(&self, before: Verdict) -> Option<i64> {
+    pub fn end_of(&self, before: Verdict) -> Option<Timestamp> {
         use RegionState::{Degraded, Unknown, Up};
         let states: &[RegionState] = match before {
             Verdict::Down => &[Up, Degraded, Unknown],
@@ -167,7 +168,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
 /// | down, degraded | the q-th that failed |
 /// | up | the one whose recovery left fewer than q failing regions |
 /// | unknown | the one whose missing data made a quorum of failing regions possible |
-fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> Option<i64> {
+fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> Option<Timestamp> {
     use RegionState::{Degraded, Down, Unknown, Up};
     let (states, deciding): (&[RegionState], u32) = match verdict {
         Verdict::Down => (&[Down], needed),
@@ -179,10 +180,10 @@ fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> O
 }
 
 /// When the `deciding`-th region entered one of `states`.
-fn entered(regions: &[RegionView], states: &[RegionState], deciding: u32) -> Option<i64> {
+fn entered(regions: &[RegionView], states: &[RegionState], deciding: u32) -> Option<Timestamp> {
     // A region without a time entered its state before the stored data begins, so it sorts first.
     let decides = |region: &&RegionView| states.contains(&region.state);
-    let mut times: Vec<Option<i64>> =
+    let mut times: Vec<Option<Timestamp>> =
         regions.iter().filter(decides).map(|region| region.since).collect();
     times.sort_unstable();
     times.get(deciding.saturating_sub(1) as usize).copied().flatten()

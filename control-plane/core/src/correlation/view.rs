@@ -3,9 +3,10 @@
 use super::{NoVote, RegionState, StateRow, is_inconclusive};
 use crate::agreement::Differing;
 use crate::assignment::Slots;
-use hyperverge_protocol::failure::FailureDetails;
+use crate::ids::{RegionId};
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::failure::{FailureDetails};
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 /// The reason for the state `unknown` of a region whose agent is distrusted.
 pub const DISTRUSTED: &str = "discredited";
@@ -20,7 +21,7 @@ pub const FAILURE_RATE: &str = "failure_rate";
 pub struct MonitorRegion {
     pub region: String,
     /// `None`: no region of this name has had an agent.
-    pub region_id: Option<Uuid>,
+    pub region_id: Option<RegionId>,
     /// The current assignment, if an agent has one.
     pub held: Option<RegionAssignment>,
     pub row: Option<StateRow>,
@@ -43,7 +44,7 @@ pub enum RegionRate {
     /// It has this state, whatever its newest checks were.
     Failing {
         state: RegionState,
-        since: i64,
+        since: Timestamp,
         message: String,
         #[serde(default)]
         percent: u32,
@@ -51,7 +52,7 @@ pub enum RegionRate {
     /// Other regions have a rate, and this new one has too few checks to count as up.
     Undecided,
     Ended {
-        at: i64,
+        at: Timestamp,
     },
 }
 
@@ -61,9 +62,9 @@ pub struct RegionAssignment {
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
-    pub predecessor_through: Option<i64>,
+    pub predecessor_through: Option<Timestamp>,
     /// The results of all slots up to this time have arrived.
-    pub complete_through: Option<i64>,
+    pub complete_through: Option<Timestamp>,
     /// The agent fails targets that others see healthy (`vantage`), so its results do not count.
     #[serde(default)]
     #[serde(rename = "discredited")]
@@ -74,10 +75,10 @@ pub struct RegionAssignment {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionView {
     pub region: String,
-    pub region_id: Option<Uuid>,
+    pub region_id: Option<RegionId>,
     pub state: RegionState,
     /// When the state began, if that is known.
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
     /// Why it is not up: a word of `protocol::outcome::Reason` or of the control plane (such as
     /// `unassigned`, `pending`, `silent`, `missed`, `discredited`).
     pub reason: Option<String>,
@@ -100,7 +101,7 @@ impl RegionView {
 }
 
 /// The state of `seat` at `now`.
-pub fn view(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
+pub fn view(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> RegionView {
     let view = with_rate(alone(seat, stale_after_ms, now), seat);
     let Some(differs) = seat.differs.as_ref().filter(|_| view.state == RegionState::Up) else {
         return view;
@@ -138,7 +139,7 @@ fn with_rate(view: RegionView, seat: &MonitorRegion) -> RegionView {
 }
 
 /// The state by the region's own checks, without a comparison with other regions.
-fn alone(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
+fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> RegionView {
     let tells = |state, since, reason: Option<&str>| RegionView {
         region: seat.region.clone(),
         region_id: seat.region_id,
@@ -195,22 +196,22 @@ fn alone(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
 
 /// Whether an observation made at `at` is recent enough. A time far in the future comes from before
 /// the clock was set back, so it counts as stale.
-fn is_fresh(at: i64, stale_after_ms: i64, now: i64) -> bool {
+fn is_fresh(at: Timestamp, stale_after_ms: TimeDelta, now: Timestamp) -> bool {
     (now - at).abs() <= stale_after_ms
 }
 
 /// An agent that is further behind than this is sending a backlog, ms. It seals a batch at least
 /// every ten seconds, and a slot that waits may delay it by twenty.
-pub(crate) const BEHIND_MS: i64 = 35_000;
+pub(crate) const BEHIND_MS: TimeDelta = TimeDelta::from_secs(35);
 
 /// An agent's newest observation of a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LastObservation {
     /// When the present failures began. `None`: the target is healthy.
-    pub failing_since: Option<i64>,
+    pub failing_since: Option<Timestamp>,
     /// The earliest check since which only successes are known. `None`: the target fails.
-    pub well_since: Option<i64>,
-    pub at: i64,
+    pub well_since: Option<Timestamp>,
+    pub at: Timestamp,
 }
 
 /// The newest observation of the region's agent, also if the agent is distrusted. `None`: no recent
@@ -220,8 +221,8 @@ pub struct LastObservation {
 /// because a row stays for one more success after any other state.
 pub fn last_observation(
     seat: &MonitorRegion,
-    stale_after_ms: i64,
-    now: i64,
+    stale_after_ms: TimeDelta,
+    now: Timestamp,
 ) -> Option<LastObservation> {
     let held = seat.held.as_ref()?;
     let begun = held.slots.due(held.first_slot);
@@ -252,19 +253,20 @@ pub fn last_observation(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::{ms, ts};
 
-    const NOW: i64 = 1_000_500;
+    const NOW: Timestamp = Timestamp::from_millis(1_000_500);
 
-    fn seat(row: Option<(u32, &str, i64)>) -> MonitorRegion {
+    fn seat(row: Option<(u32, &str, Timestamp)>) -> MonitorRegion {
         MonitorRegion {
             region: "eu-west".to_owned(),
             region_id: None,
             held: Some(RegionAssignment {
                 revision: 1,
                 first_slot: 0,
-                slots: Slots { anchor_ms: 0, interval_ms: 1_000, first_due_ms: None },
+                slots: Slots { anchor_ms: ts(0), interval_ms: ms(1_000), first_due_ms: None },
                 predecessor_through: None,
-                complete_through: Some(NOW - 700),
+                complete_through: Some(NOW - ms(700)),
                 distrusted: true,
             }),
             row: row.map(|(failures, reason, at)| StateRow {
@@ -295,39 +297,49 @@ mod tests {
 
     #[test]
     fn only_a_region_that_is_well_is_degraded_by_a_difference() {
-        let differs = Differing { since: 7, reason: "body_differs".into(), message: "a".into() };
+        let differs =
+            Differing { since: ts(7), reason: "body_differs".into(), message: "a".into() };
         let mut seat = seat(None);
         seat.held.as_mut().expect("set").distrusted = false;
         seat.differs = Some(differs);
-        let seen = view(&seat, 5_000, NOW);
-        assert_eq!((seen.state, seen.since), (RegionState::Degraded, Some(7)));
-        assert_eq!(view(&seat, 600, NOW).state, RegionState::Unknown, "it fell silent");
+        let seen = view(&seat, ms(5_000), NOW);
+        assert_eq!((seen.state, seen.since), (RegionState::Degraded, Some(ts(7))));
+        assert_eq!(view(&seat, ms(600), NOW).state, RegionState::Unknown, "it fell silent");
     }
 
     #[test]
     fn an_agent_looks_whether_its_vote_counts_or_not() {
-        let well = LastObservation { failing_since: None, well_since: Some(998_000), at: 999_000 };
-        assert_eq!(last_observation(&seat(None), 5_000, NOW), Some(well));
-        let fails = seat(Some((1, "connect_refused", NOW - 10)));
-        let (at, since) = (NOW - 10, Some(NOW - 10));
+        let well =
+            LastObservation { failing_since: None, well_since: Some(ts(998_000)), at: ts(999_000) };
+        assert_eq!(last_observation(&seat(None), ms(5_000), NOW), Some(well));
+        let fails = seat(Some((1, "connect_refused", NOW - ms(10))));
+        let (at, since) = (NOW - ms(10), Some(NOW - ms(10)));
         let failing = LastObservation { failing_since: since, well_since: None, at };
-        assert_eq!(last_observation(&fails, 5_000, NOW), Some(failing));
+        assert_eq!(last_observation(&fails, ms(5_000), NOW), Some(failing));
         // The target is healthy since the first success after the outage, not longer.
         let mut back = seat(Some((0, "", at)));
         let row = row_of(&mut back);
         (row.state, row.successes, row.streak_began) = (RegionState::Down, 1, since);
         let well = LastObservation { failing_since: None, well_since: since, at };
-        assert_eq!(last_observation(&back, 5_000, NOW), Some(well));
+        assert_eq!(last_observation(&back, ms(5_000), NOW), Some(well));
         let row = row_of(&mut back);
-        (row.state, row.since) = (RegionState::Up, Some(NOW - 700));
-        let well = LastObservation { well_since: Some(NOW - 700), ..well };
-        assert_eq!(last_observation(&back, 5_000, NOW), Some(well));
-        let ours = seat(Some((3, "policy_address", NOW - 10)));
-        assert_eq!(last_observation(&ours, 5_000, NOW), None, "it says nothing about the target");
-        let old = seat(Some((3, "connect_refused", NOW - 5_001)));
-        assert_eq!(last_observation(&old, 5_000, NOW), None);
-        assert_eq!(last_observation(&seat(None), 600, NOW), None, "it fell silent");
+        (row.state, row.since) = (RegionState::Up, Some(NOW - ms(700)));
+        let well = LastObservation { well_since: Some(NOW - ms(700)), ..well };
+        assert_eq!(last_observation(&back, ms(5_000), NOW), Some(well));
+        let ours = seat(Some((3, "policy_address", NOW - ms(10))));
+        assert_eq!(
+            last_observation(&ours, ms(5_000), NOW),
+            None,
+            "it says nothing about the target"
+        );
+        let old = seat(Some((3, "connect_refused", NOW - ms(5_001))));
+        assert_eq!(last_observation(&old, ms(5_000), NOW), None);
+        assert_eq!(last_observation(&seat(None), ms(600), NOW), None, "it fell silent");
         let later = NOW + BEHIND_MS;
-        assert_eq!(last_observation(&seat(None), 90_000, later), None, "it hands over a backlog");
+        assert_eq!(
+            last_observation(&seat(None), ms(90_000), later),
+            None,
+            "it hands over a backlog"
+        );
     }
 }

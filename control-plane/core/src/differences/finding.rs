@@ -4,6 +4,7 @@ use super::{ComparedMonitor, ComparedRegion, DifferenceKind};
 use crate::correlation::RegionState;
 use crate::latency::Phase;
 use crate::notification::{clean, phrase, seen};
+use crate::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_protocol::date;
 use hyperverge_protocol::outcome::Reason;
 
@@ -12,7 +13,7 @@ const OLDER_CERTIFICATE_S: i64 = 7 * 86_400;
 
 /// Within this many intervals and ms, all regions have confirmed a slowdown that they share.
 const NEW_INTERVALS: i64 = 7;
-const NEW_MS: i64 = 10_000;
+const NEW_MS: TimeDelta = TimeDelta::from_secs(10);
 
 /// One thing that differs for one monitor.
 #[derive(Debug, Clone)]
@@ -23,12 +24,12 @@ pub struct Finding<'a> {
     pub kind: DifferenceKind,
     /// The slow phase, or the reason of the failure.
     pub cause: Option<&'a str>,
-    pub since: i64,
+    pub since: Timestamp,
     pub what: String,
     /// The same with what applies to this monitor alone.
     pub detail: String,
     pub elsewhere: Elsewhere,
-    pub(super) size: i64,
+    pub(super) size: Micros,
 }
 
 /// How the other regions are, the best first.
@@ -74,7 +75,7 @@ impl ComparedMonitor {
     pub(super) fn is_slow_everywhere(&self) -> bool {
         let began =
             self.regions.iter().filter_map(|it| Some(it.slowdown.as_ref()?.started_at)).max();
-        let is_new = |at: i64| {
+        let is_new = |at: Timestamp| {
             began.is_some_and(|began| at - began <= NEW_INTERVALS * self.interval_ms + NEW_MS)
         };
         let is_slow = |it: &ComparedRegion| {
@@ -106,7 +107,7 @@ impl ComparedMonitor {
             what,
             detail,
             elsewhere,
-            size: 0,
+            size: Micros::ZERO,
         }
     }
 

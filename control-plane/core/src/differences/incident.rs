@@ -14,12 +14,13 @@ use crate::latency::Ending;
 use crate::notification::suppression::Suppression;
 use crate::notification::{Labels, has_labels};
 use crate::recovery::{self, Proof};
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The cause of such an incident.
 pub const CAUSE: &str = "unusual_latency";
 /// How long the notification waits at most for the other monitors of the region, ms.
-const GATHER_MS: i64 = 120_000;
+const GATHER_MS: TimeDelta = TimeDelta::from_mins(2);
 /// How many monitors a summary names.
 const NAMED: usize = 5;
 const REASON: &str = "a route names the subject `latency`";
@@ -33,8 +34,8 @@ pub struct Input<'a> {
     pub monitors: &'a [ComparedMonitor],
     pub suppressions: &'a [Suppression],
     /// Open incidents, each with when and how the newest slowdown of its region ended.
-    pub open: &'a [(Incident, Option<(i64, Ending)>)],
-    pub group_wait_ms: i64,
+    pub open: &'a [(Incident, Option<(Timestamp, Ending)>)],
+    pub group_wait_ms: TimeDelta,
 }
 
 /// A change of one subject's incident.
@@ -44,11 +45,11 @@ pub struct SubjectChange<'a> {
     pub name: &'a str,
     pub change: Change,
     /// When the checks were as usual again, if the change resolves it.
-    pub recovered_at: Option<i64>,
+    pub recovered_at: Option<Timestamp>,
 }
 
 /// Opens, updates and resolves the incidents.
-pub fn plan<'a>(input: &Input<'a>, now: i64) -> Vec<SubjectChange<'a>> {
+pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
     let (mut reported, lasting) = subjects(input);
     let mut changes = Vec::new();
     for (incident, end) in input.open {
@@ -68,8 +69,9 @@ pub fn plan<'a>(input: &Input<'a>, now: i64) -> Vec<SubjectChange<'a>> {
     }
     for (id, findings) in reported.into_iter().filter(|(_, all)| all.iter().any(is_slow_now)) {
         let name = findings[0].region.map_or("all regions", |region| &region.name);
-        let interval_ms = findings.iter().map(|it| it.monitor.interval_ms).max().unwrap_or(0);
-        let wait_ms = input.group_wait_ms.max(interval_ms.min(GATHER_MS) + 5_000);
+        let interval_ms =
+            findings.iter().map(|it| it.monitor.interval_ms).max().unwrap_or(TimeDelta::ZERO);
+        let wait_ms = input.group_wait_ms.max(interval_ms.min(GATHER_MS) + TimeDelta::from_secs(5));
         let failure = Failure { notify: Notify::IfWorse { wait_ms }, ..failure(&findings) };
         let change = follow(None, failure.into(), now);
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at: None }));
@@ -139,9 +141,9 @@ fn failure(findings: &[Finding<'_>]) -> Failure {
 /// `end`: when and how the newest slowdown of its region ended.
 fn over(
     incident: &Incident,
-    end: Option<(i64, Ending)>,
+    end: Option<(Timestamp, Ending)>,
     asked: &BTreeSet<Labels>,
-    now: i64,
+    now: Timestamp,
 ) -> Condition {
     let closing = |news: &str| {
         let summary = format!("the unusual latency in {} {news}", incident.subject_name);

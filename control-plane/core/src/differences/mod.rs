@@ -7,39 +7,40 @@ mod finding;
 pub mod incident;
 
 use crate::correlation::RegionState;
+use crate::ids::{MonitorId, RegionId};
 use crate::latency::{SeenCertificate, Slowdown};
 use crate::notification::Labels;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::utc;
 use crate::words::words;
 use hyperverge_protocol::failure::FailureDetails;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 pub use finding::{Elsewhere, Finding};
 
 /// A monitor with what each of its regions sees now.
 #[derive(Debug, Clone)]
 pub struct ComparedMonitor {
-    pub id: Uuid,
+    pub id: MonitorId,
     pub name: String,
     pub labels: Labels,
-    pub interval_ms: i64,
+    pub interval_ms: TimeDelta,
     pub regions: Vec<ComparedRegion>,
 }
 
 /// What a region sees of a monitor.
 #[derive(Debug, Clone)]
 pub struct ComparedRegion {
-    pub id: Uuid,
+    pub id: RegionId,
     pub name: String,
     pub state: RegionState,
-    pub since: i64,
+    pub since: Timestamp,
     pub reason: Option<String>,
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
     pub failure: Option<Box<FailureDetails>>,
     /// Of the newest check.
-    pub checked_at: i64,
+    pub checked_at: Timestamp,
     pub address: Option<String>,
     pub slowdown: Option<Slowdown>,
     /// Whether the newest check is above the band. `None` without a band.

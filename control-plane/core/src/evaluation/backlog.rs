@@ -2,16 +2,17 @@
 
 use super::MonitorSnapshot;
 use crate::correlation::{BEHIND_MS, Evaluation, RegionState, RegionView, Verdict};
+use crate::time::{TimeDelta, Timestamp};
 
 /// A backlog is still arriving if its newest batch is younger than this, ms.
-pub const ARRIVING_MS: i64 = 10_000;
+pub const ARRIVING_MS: TimeDelta = TimeDelta::from_secs(10);
 
 /// Whether an unknown monitor would be up only by results that newer ones are about to follow.
 /// The end of an outage is left to the record, which its notification waits for.
 pub(super) fn is_catching_up(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
-    now: i64,
+    now: Timestamp,
 ) -> bool {
     let MonitorSnapshot { monitor, state, incident, delayed_until } = snapshot;
     let is_behind = |region: &RegionView| {

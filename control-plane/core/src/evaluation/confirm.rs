@@ -13,10 +13,11 @@ use crate::correlation::confirmation::{
     Decision, Input, Last, RECHECK_ORIGIN, Recent, SkipReason, ask, lasts_ms, may_recheck,
 };
 use crate::failure_rate::RateRule;
+use crate::ids::{ConfirmationId, MonitorId, RegionId};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::limits::BURST_LIFE;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The recent confirmations of one organisation, and the agents that can run new ones.
 #[derive(Debug, Clone, Default)]
@@ -24,17 +25,17 @@ pub struct ConfirmationBudget {
     /// How many confirmations were requested recently, by the agent that failed and the host.
     pub recent: Vec<(String, String, u32)>,
     /// Each monitor's newest confirmation of a failure, with the revision that it checked.
-    pub newest: BTreeMap<Uuid, (i64, Last)>,
+    pub newest: BTreeMap<MonitorId, (i64, Last)>,
     pub targets: Vec<ConfirmationTarget>,
 }
 
 /// An agent that can run confirmation checks of a monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfirmationTarget {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     /// The revision of the assignment.
     pub revision: i64,
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub capabilities: Vec<String>,
 }
@@ -42,28 +43,28 @@ pub struct ConfirmationTarget {
 /// A confirmation to request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewConfirmation {
-    pub id: Uuid,
-    pub monitor_id: Uuid,
+    pub id: ConfirmationId,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     /// The region whose failure requests it, and the agent that saw the failure.
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub agent_id: String,
     /// The host that the monitor checks (`MonitorSpec::asked_host`).
     pub host: String,
     /// A region stops after this many checks without a success.
     pub failures: u32,
-    pub asked_at: i64,
-    pub expires_at: i64,
+    pub asked_at: Timestamp,
+    pub expires_at: Timestamp,
 }
 
 /// A confirmation, with its regions and their agents.
-type Round = (NewConfirmation, Vec<(Uuid, String)>);
+type Round = (NewConfirmation, Vec<(RegionId, String)>);
 
 /// A failure that requests no confirmation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SkippedConfirmation {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub reason: SkipReason,
 }
@@ -79,8 +80,8 @@ pub struct Confirmations {
 pub fn confirm<'a>(
     evaluated: impl Iterator<Item = (&'a WatchedMonitor, &'a MonitorChanges)>,
     mut budget: ConfirmationBudget,
-    new_id: &mut dyn FnMut() -> Uuid,
-    now: i64,
+    new_id: &mut dyn FnMut() -> ConfirmationId,
+    now: Timestamp,
 ) -> Confirmations {
     let mut confirmations = Confirmations::default();
     for (monitor, changes) in evaluated {
@@ -132,8 +133,8 @@ impl ConfirmationBudget {
         monitor: &WatchedMonitor,
         evaluation: &Evaluation,
         streak: &FailureStreak,
-        new_id: &mut dyn FnMut() -> Uuid,
-        now: i64,
+        new_id: &mut dyn FnMut() -> ConfirmationId,
+        now: Timestamp,
     ) -> Result<Round, SkipReason> {
         let spec = &monitor.spec;
         let seat = monitor.seats.iter().find(|seat| seat.region_id == Some(streak.region_id));
@@ -163,8 +164,8 @@ impl ConfirmationBudget {
     fn recheck(
         &self,
         monitor: &WatchedMonitor,
-        new_id: &mut dyn FnMut() -> Uuid,
-        now: i64,
+        new_id: &mut dyn FnMut() -> ConfirmationId,
+        now: Timestamp,
     ) -> Option<Round> {
         let recent = self.recent(RECHECK_ORIGIN, &monitor.spec.asked_host());
         let is_allowed = may_recheck(self.last(monitor), recent, now);
@@ -175,14 +176,14 @@ impl ConfirmationBudget {
     fn round(
         &self,
         monitor: &WatchedMonitor,
-        (origin, failures): (Option<(Uuid, String)>, u32),
-        new_id: &mut dyn FnMut() -> Uuid,
-        now: i64,
+        (origin, failures): (Option<(RegionId, String)>, u32),
+        new_id: &mut dyn FnMut() -> ConfirmationId,
+        now: Timestamp,
     ) -> Option<Round> {
         let regions = self.regions(monitor);
         let (first, _) = regions.first()?;
         let (region_id, agent_id) = origin.unwrap_or_else(|| (*first, RECHECK_ORIGIN.to_owned()));
-        let life = i64::try_from(BURST_LIFE.as_millis()).unwrap_or(i64::MAX);
+        let life = TimeDelta::from_std(BURST_LIFE);
         let confirmation = NewConfirmation {
             id: new_id(),
             monitor_id: monitor.monitor_id,
@@ -216,7 +217,7 @@ impl ConfirmationBudget {
     }
 
     /// The regions of `monitor` whose agents support confirmations.
-    fn regions(&self, monitor: &WatchedMonitor) -> Vec<(Uuid, String)> {
+    fn regions(&self, monitor: &WatchedMonitor) -> Vec<(RegionId, String)> {
         let able = |to: &&ConfirmationTarget| {
             (to.monitor_id, to.revision) == (monitor.monitor_id, monitor.revision)
                 && to.capabilities.iter().any(|word| word == BURST_CAPABILITY)
@@ -226,6 +227,6 @@ impl ConfirmationBudget {
     }
 }
 
-fn timeout_ms(monitor: &WatchedMonitor) -> i64 {
-    i64::try_from(monitor.spec.timeout().0.as_millis()).unwrap_or(i64::MAX)
+fn timeout_ms(monitor: &WatchedMonitor) -> TimeDelta {
+    TimeDelta::from_std(monitor.spec.timeout().0)
 }

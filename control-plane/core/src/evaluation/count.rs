@@ -6,8 +6,9 @@ use crate::correlation::{
     StreakCounter, Thresholds, confirmation, is_inconclusive,
 };
 use crate::failure_rate::{RateRule, RecentChecks};
+use crate::ids::RegionId;
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// A region's state after its reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,7 +17,7 @@ pub struct Counted {
     pub row: Option<StateRow>,
     /// When the region's present failures began, if a report may request confirmation checks.
     /// `None` if the last report ended the failures.
-    pub streak_began_at: Option<i64>,
+    pub streak_began_at: Option<Timestamp>,
     /// The row with which the region recovered, if a further success has deleted it again.
     pub recovered: Option<StateRow>,
     /// Since when the reports may have changed the region's record.
@@ -29,7 +30,7 @@ pub fn count_reports(
     row: Option<StateRow>,
     newest_before: Option<Newest>,
     mut reports: Vec<&SlotReport>,
-    now: i64,
+    now: Timestamp,
 ) -> Counted {
     reports.sort_by_key(|report| report.order());
     let before_edit = row.clone().filter(|row| row.revision != revision);
@@ -77,14 +78,14 @@ pub fn count_reports(
 pub fn count_for_rate<'a>(
     recent: &mut RecentChecks,
     (spec, seats): (&MonitorSpec, &mut [MonitorRegion]),
-    reports: impl Iterator<Item = (Uuid, &'a SlotReport)>,
-    now: i64,
+    reports: impl Iterator<Item = (RegionId, &'a SlotReport)>,
+    now: Timestamp,
 ) {
-    let counts = |region_id: Uuid| {
+    let counts = |region_id: RegionId| {
         let seat = seats.iter().find(|seat| seat.region_id == Some(region_id));
         seat.and_then(|seat| seat.held.as_ref()).is_some_and(|held| !held.distrusted)
     };
-    let mut checks: Vec<(Uuid, &CheckReport)> =
+    let mut checks: Vec<(RegionId, &CheckReport)> =
         reports.filter_map(|(region_id, report)| Some((region_id, report.check()?))).collect();
     checks.retain(|(id, check)| now - check.started_at <= HISTORY_AFTER_MS && counts(*id));
     checks.sort_by_key(|(_, check)| check.started_at);
@@ -97,7 +98,7 @@ pub fn count_for_rate<'a>(
 }
 
 /// The row of a region whose first check after an edit succeeded. `None` if it did not fail before.
-fn recovered_by_edit(row: StateRow, revision: i64, started_at: i64) -> Option<StateRow> {
+fn recovered_by_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Option<StateRow> {
     let since = row.streak_began.filter(|_| row.successes > 0).or(Some(started_at));
     let (state, reason, message) = (RegionState::Up, None, None);
     matches!(row.state, RegionState::Down | RegionState::Degraded).then_some(StateRow {
@@ -115,7 +116,7 @@ fn recovered_by_edit(row: StateRow, revision: i64, started_at: i64) -> Option<St
 }
 
 /// When the present failures began, unless they are inconclusive.
-fn failing_since(row: Option<&StateRow>) -> Option<i64> {
+fn failing_since(row: Option<&StateRow>) -> Option<Timestamp> {
     let row = row.filter(|row| row.failures > 0)?;
     let inconclusive = row.reason.as_deref().is_some_and(is_inconclusive);
     row.streak_began.filter(|_| !inconclusive)

@@ -7,6 +7,7 @@ use super::evaluate::{begins_to_fail, evaluate_for};
 use super::{MonitorChanges, MonitorSnapshot};
 use crate::correlation::Verdict;
 use crate::incident::Change;
+use crate::time::{TimeDelta, Timestamp};
 
 /// Why the incident stays open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -23,8 +24,8 @@ pub enum WaitRefusal {
 pub fn end_wait(
     snapshot: &mut MonitorSnapshot,
     by: &str,
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Result<MonitorChanges, WaitRefusal> {
     if !snapshot.incident.as_ref().is_some_and(|open| open.flaps) {
         return Err(WaitRefusal::NotFlapping);

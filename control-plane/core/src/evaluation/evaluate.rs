@@ -12,19 +12,20 @@ use crate::correlation::{
 };
 use crate::failure_rate::RecentChecks;
 use crate::incident::{EventKind, Input, Open, Plan, plan, recovered_at};
+use crate::time::{TimeDelta, Timestamp};
 
 /// How much of a resolved incident is compared with the record again, ms.
-const RECHECKED_MS: i64 = 3_600_000;
+const RECHECKED_MS: TimeDelta = TimeDelta::from_hours(1);
 /// How long after it opened an incident waits for a region that has begun to fail, ms.
-const SPREAD_MS: i64 = 5_000;
+const SPREAD_MS: TimeDelta = TimeDelta::from_secs(5);
 
 /// Counts `reports` and evaluates the monitor. Updates the rows of the snapshot's seats, and
 /// returns everything that changes.
 pub fn evaluate(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> MonitorChanges {
     evaluate_for(snapshot, reports, (group_wait_ms, None), now)
 }
@@ -33,8 +34,8 @@ pub fn evaluate(
 pub(super) fn evaluate_for(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
-    (group_wait_ms, wait_ended_by): (i64, Option<String>),
-    now: i64,
+    (group_wait_ms, wait_ended_by): (TimeDelta, Option<String>),
+    now: Timestamp,
 ) -> MonitorChanges {
     let mut changes = MonitorChanges::default();
     for region in reports {
@@ -108,7 +109,7 @@ fn mark_record(
     snapshot: &MonitorSnapshot,
     next: &MonitorState,
     changes: &mut MonitorChanges,
-    now: i64,
+    now: Timestamp,
 ) {
     let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
     let changed = (next.verdict != state.verdict).then_some(next.since);
@@ -130,9 +131,9 @@ fn mark_record(
 
 /// Whether an incident that nobody knows would resolve while another region has begun to fail. One
 /// short pause of a target reaches the regions one after the other, and is one incident.
-fn is_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: i64) -> bool {
+fn is_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: Timestamp) -> bool {
     let MonitorSnapshot { monitor, incident, state, .. } = snapshot;
-    let is_young = |open: &Open| (0..SPREAD_MS).contains(&(now - open.opened_at));
+    let is_young = |open: &Open| (TimeDelta::ZERO..SPREAD_MS).contains(&(now - open.opened_at));
     let is_unknown =
         incident.as_ref().is_some_and(|it| !it.is_announced() && !it.stays_warning && is_young(it));
     is_unknown
@@ -154,7 +155,7 @@ pub(super) fn begins_to_fail(monitor: &WatchedMonitor) -> bool {
 fn count_rate(
     monitor: &mut WatchedMonitor,
     reports: &[RegionReports],
-    now: i64,
+    now: Timestamp,
 ) -> Option<RecentChecks> {
     let before = monitor.recent.clone();
     let all = reports.iter().flat_map(|it| it.reports.iter().map(|report| (it.region_id, report)));
@@ -165,7 +166,7 @@ fn count_rate(
 fn count(
     snapshot: &mut MonitorSnapshot,
     region: &RegionReports,
-    now: i64,
+    now: Timestamp,
     changes: &mut MonitorChanges,
 ) {
     let monitor = &mut snapshot.monitor;

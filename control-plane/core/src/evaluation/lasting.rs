@@ -3,13 +3,14 @@
 use super::{Counted, LONGEST_UNCHANGED_MS, count_reports};
 use crate::correlation::{RegionState, SlotReport, StateRow, Thresholds};
 use crate::failure_rate::RecentChecks;
+use crate::ids::RegionId;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
-use uuid::Uuid;
 
 /// A monitor that is down, and for which [`super::unchanged_until`] has found a time.
 #[derive(Debug, Clone)]
 pub struct LastingOutage {
-    pub until: i64,
+    pub until: Timestamp,
     pub recent: RecentChecks,
 }
 
@@ -18,14 +19,14 @@ impl LastingOutage {
     /// monitor must be evaluated.
     pub fn repeat(
         &self,
-        (region_id, revision): (Uuid, i64),
+        (region_id, revision): (RegionId, i64),
         row: Option<&StateRow>,
         reports: &[SlotReport],
-        now: i64,
+        now: Timestamp,
     ) -> Option<Counted> {
         // A region that stays down and fresh crosses none of the monitor's own thresholds.
         const ANY: Thresholds =
-            Thresholds { fail_after: 1, recover_after: 1, stale_after_ms: i64::MAX };
+            Thresholds { fail_after: 1, recover_after: 1, stale_after_ms: TimeDelta::MAX };
         let repeats = |report: &SlotReport| match row.zip(report.check()) {
             None => report.is_plain(),
             Some((row, check)) => {
@@ -33,9 +34,9 @@ impl LastingOutage {
                     && row.failures > 0
                     && (check.outcome, &check.reason) == (Outcome::Fail, &row.reason)
                     && check.confirmation.is_none()
-                    && row
-                        .newest_at
-                        .is_some_and(|at| (at + 1..self.until).contains(&check.started_at))
+                    && row.newest_at.is_some_and(|at| {
+                        (at + TimeDelta::MILLISECOND..self.until).contains(&check.started_at)
+                    })
             }
         };
         let goes_on = (now..=now + LONGEST_UNCHANGED_MS).contains(&self.until)

@@ -24,11 +24,12 @@ mod vote;
 
 use crate::correlation::{MonitorRegion, Newest, Scope, SlotReport, StateRow, Verdict};
 use crate::failure_rate::RecentChecks;
+use crate::ids::{MonitorId, RegionId};
 use crate::incident::flap::Turn;
 use crate::incident::{Change, Input, Open};
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::sync::Arc;
-use uuid::Uuid;
 
 pub use backlog::ARRIVING_MS;
 pub use confirm::{
@@ -47,10 +48,10 @@ pub use vote::vote;
 /// A monitor with the regions that check it.
 #[derive(Debug, Clone)]
 pub struct WatchedMonitor {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     /// When the monitor was last changed. `None`: never.
-    pub revised_at: Option<i64>,
+    pub revised_at: Option<Timestamp>,
     pub spec: Arc<MonitorSpec>,
     /// Sorted by region name. `recent` is applied to them.
     pub seats: Vec<MonitorRegion>,
@@ -60,19 +61,19 @@ pub struct WatchedMonitor {
 /// A monitor's verdict, as it is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MonitorState {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     /// Increases with each change.
     pub generation: i64,
     pub verdict: Verdict,
     /// `None` while nothing fails. A monitor with a scope is evaluated in every round.
     pub scope: Option<Scope>,
-    pub since: i64,
+    pub since: Timestamp,
     /// When its incidents last opened or resolved, the oldest first.
     pub turns: Vec<Turn>,
     /// The monitor flaps, so its incident does not resolve before this time.
-    pub settle_until: Option<i64>,
+    pub settle_until: Option<Timestamp>,
     /// When the outage of its open incident ended.
-    pub recovered_at: Option<i64>,
+    pub recovered_at: Option<Timestamp>,
     pub recheck: Option<Recheck>,
 }
 
@@ -92,13 +93,13 @@ pub struct MonitorSnapshot {
     pub incident: Option<Open>,
     /// Until when results could not arrive or were still arriving: the end of our own absence, or
     /// the newest batch of a backlog. The wait for missing data begins no earlier.
-    pub delayed_until: Option<i64>,
+    pub delayed_until: Option<Timestamp>,
 }
 
 /// The reports of one region about a monitor's current revision.
 #[derive(Debug, Clone, Default)]
 pub struct RegionReports {
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub reports: Vec<SlotReport>,
     /// The newest check that was stored before these reports.
     pub newest_before: Option<Newest>,
@@ -110,7 +111,7 @@ pub struct RegionReports {
 #[derive(Debug, Clone, Default)]
 pub struct MonitorChanges {
     /// States of regions. `None`: the row is deleted, because the region is steadily up.
-    pub rows: Vec<(Uuid, Option<StateRow>)>,
+    pub rows: Vec<(RegionId, Option<StateRow>)>,
     pub streaks: Vec<FailureStreak>,
     pub state: Option<MonitorState>,
     /// The input of the incident planner, stored as evidence for `change`. A disabled monitor has
@@ -118,7 +119,7 @@ pub struct MonitorChanges {
     pub input: Option<Input>,
     pub change: Option<Change>,
     /// When the failure ended, if `change` resolves the incident.
-    pub recovered_at: Option<i64>,
+    pub recovered_at: Option<Timestamp>,
     /// An edit or a backlog may have hidden that time, so its notification waits for the record.
     pub is_recovery_uncertain: bool,
     /// An outage has ended, and a warning is open or due. Evaluate the monitor again for that.
@@ -139,7 +140,7 @@ impl MonitorChanges {
 /// A monitor's record must be computed again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outdated {
-    pub from: i64,
+    pub from: Timestamp,
     /// Results came late or out of order, so the live verdict may have missed an outage.
     pub is_late: bool,
 }
@@ -155,8 +156,8 @@ impl Outdated {
 /// A region that began to fail, or failed again soon after, in a scheduled check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureStreak {
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     /// When the first failure started.
-    pub began_at: i64,
+    pub began_at: Timestamp,
     pub agent_id: String,
 }

@@ -14,16 +14,17 @@ use super::{MonitorChanges, MonitorSnapshot, MonitorState};
 use crate::correlation::confirmation::{ASK_AGAIN_MS, RECHECK_MS};
 use crate::correlation::{Evaluation, MonitorRegion, RegionState};
 use crate::failure_rate::RateRule;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
 use serde::{Deserialize, Serialize};
 
-const SCATTERED_MS: i64 = 2 * RECHECK_MS;
+const SCATTERED_MS: TimeDelta = RECHECK_MS.saturating_mul(2);
 
 /// When the regions of a monitor check again, and the pause before that.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recheck {
-    pub at: i64,
-    pub pause_ms: i64,
+    pub at: Timestamp,
+    pub pause_ms: TimeDelta,
 }
 
 /// Whether the limits of confirmations leave room for checking a monitor again.
@@ -36,7 +37,7 @@ pub enum Rechecks {
 
 impl Rechecks {
     /// Calls [`plan_recheck`], or removes the timer.
-    pub fn plan(self, snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: i64) {
+    pub fn plan(self, snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: Timestamp) {
         match self {
             Self::Possible => plan_recheck(snapshot, changes, now),
             Self::Refused => set_recheck(snapshot, changes, None),
@@ -47,17 +48,17 @@ impl Rechecks {
 #[derive(Debug, Clone, Copy)]
 enum Pace {
     Doubling,
-    Every(i64),
+    Every(TimeDelta),
 }
 
 /// Adds to the `changes` of an evaluation whether to check again now, and when next. Pass the
 /// result to [`confirm`](super::confirm()).
-pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: i64) {
+pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: Timestamp) {
     let Some(input) = &changes.input else { return };
     let spec = &snapshot.monitor.spec;
-    let interval = i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX);
+    let interval = TimeDelta::from_std(spec.interval.0);
     let is_on = spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > RECHECK_MS;
-    let after = |pause_ms: i64| Recheck { at: now.saturating_add(pause_ms), pause_ms };
+    let after = |pause_ms: TimeDelta| Recheck { at: now.saturating_add(pause_ms), pause_ms };
     let before = snapshot.state.recheck;
     let next = pace(snapshot, &input.evaluation, interval).filter(|_| is_on).map(|pace| {
         let (first, longest) = match pace {
@@ -86,7 +87,11 @@ fn set_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, next: O
     }
 }
 
-fn pace(snapshot: &MonitorSnapshot, evaluation: &Evaluation, interval_ms: i64) -> Option<Pace> {
+fn pace(
+    snapshot: &MonitorSnapshot,
+    evaluation: &Evaluation,
+    interval_ms: TimeDelta,
+) -> Option<Pace> {
     let monitor = &snapshot.monitor;
     let is_outage = snapshot.incident.as_ref().is_some_and(|open| open.widest_down.is_some());
     if is_outage && evaluation.down > 0 && !evaluation.is_rate() {

@@ -5,13 +5,18 @@ use super::{MonitorSnapshot, WatchedMonitor};
 use crate::correlation::{
     DISTRUSTED, Evaluation, RegionState, RegionView, SILENT, Thresholds, Verdict, is_inconclusive,
 };
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
 
 /// How long after an edit the regions may need to start again, ms.
-const RESTART_MS: i64 = 90_000;
+const RESTART_MS: TimeDelta = TimeDelta::from_secs(90);
 
 /// Whether the verdict is unknown only because an edit has restarted the checks.
-pub(super) fn is_restarting(monitor: &WatchedMonitor, evaluation: &Evaluation, now: i64) -> bool {
+pub(super) fn is_restarting(
+    monitor: &WatchedMonitor,
+    evaluation: &Evaluation,
+    now: Timestamp,
+) -> bool {
     evaluation.verdict == Verdict::Unknown && restarting(monitor, evaluation, now).next().is_some()
 }
 
@@ -19,7 +24,7 @@ pub(super) fn is_restarting(monitor: &WatchedMonitor, evaluation: &Evaluation, n
 pub(super) fn keeps_incident(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
-    now: i64,
+    now: Timestamp,
 ) -> bool {
     let failed = |region: &RegionView| {
         let mut before = snapshot.incident.iter().flat_map(|open| &open.regions);
@@ -33,7 +38,7 @@ pub(super) fn keeps_incident(
 }
 
 /// Whether a recent edit may have kept results from the live verdict.
-pub(super) fn was_edited(monitor: &WatchedMonitor, now: i64) -> bool {
+pub(super) fn was_edited(monitor: &WatchedMonitor, now: Timestamp) -> bool {
     is_edited_within(monitor, RESTART_MS, now)
 }
 
@@ -41,7 +46,7 @@ pub(super) fn was_edited(monitor: &WatchedMonitor, now: i64) -> bool {
 fn restarting<'a>(
     monitor: &WatchedMonitor,
     evaluation: &'a Evaluation,
-    now: i64,
+    now: Timestamp,
 ) -> impl Iterator<Item = &'a RegionView> {
     let within = RESTART_MS.min(Thresholds::of(&monitor.spec).stale_after_ms);
     // A job has no checks that restart.
@@ -52,6 +57,6 @@ fn restarting<'a>(
     })
 }
 
-fn is_edited_within(monitor: &WatchedMonitor, ms: i64, now: i64) -> bool {
-    monitor.revised_at.is_some_and(|at| (0..ms).contains(&(now - at)))
+fn is_edited_within(monitor: &WatchedMonitor, ms: TimeDelta, now: Timestamp) -> bool {
+    monitor.revised_at.is_some_and(|at| (TimeDelta::ZERO..ms).contains(&(now - at)))
 }

@@ -8,18 +8,19 @@ use super::vote::recovers;
 use super::{MonitorChanges, WatchedMonitor};
 use crate::correlation::Verdict;
 use crate::incident::EventKind;
+use crate::time::{TimeDelta, Timestamp};
 
 /// The longest wait for other regions, ms.
-const LONGEST_SPREAD_MS: i64 = 300_000;
+const LONGEST_SPREAD_MS: TimeDelta = TimeDelta::from_mins(5);
 
 /// Until when other regions may follow. The notification of a new incident below the quorum waits
 /// until then. An outage never waits.
 pub fn wait_for_regions(
     monitor: &WatchedMonitor,
     changes: &mut MonitorChanges,
-    now: i64,
-) -> Option<i64> {
-    let interval_ms = i64::try_from(monitor.spec.interval.as_millis()).unwrap_or(i64::MAX);
+    now: Timestamp,
+) -> Option<Timestamp> {
+    let interval_ms = TimeDelta::from_std(monitor.spec.interval.0);
     let until = now + interval_ms.min(LONGEST_SPREAD_MS);
     let is_spreading = begins_to_fail(monitor);
     if let Some(change) = &mut changes.change

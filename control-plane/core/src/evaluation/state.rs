@@ -5,12 +5,13 @@ use super::restart::is_restarting;
 use super::{MonitorSnapshot, MonitorState};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::Open;
+use crate::time::Timestamp;
 
 /// The monitor's state with the verdict of `evaluation`.
 pub(super) fn next_state(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
-    now: i64,
+    now: Timestamp,
 ) -> MonitorState {
     let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
     if state.verdict.gravity() > 0 && is_restarting(monitor, evaluation, now) {
@@ -35,7 +36,7 @@ pub(super) fn next_state(
     MonitorState { verdict, scope, since, recovered_at, ..state.clone() }
 }
 
-fn since(state: &MonitorState, evaluation: &Evaluation, now: i64) -> i64 {
+fn since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) -> Timestamp {
     if state.verdict == evaluation.verdict {
         return state.since;
     }
@@ -49,7 +50,7 @@ fn since(state: &MonitorState, evaluation: &Evaluation, now: i64) -> i64 {
 
 /// When the first region recovered that was down. `None` if the outage may go on: regions that
 /// were down and have lost their data could still make a quorum.
-fn recovery(open: &Open, evaluation: &Evaluation, now: i64) -> Option<i64> {
+fn recovery(open: &Open, evaluation: &Evaluation, now: Timestamp) -> Option<Timestamp> {
     let was_down = |region: &&RegionView| {
         let mut before = open.regions.iter();
         before.any(|one| one.region == region.region && one.state == RegionState::Down)

@@ -5,12 +5,18 @@
 use super::{MonitorChanges, MonitorSnapshot, Rechecks, evaluate};
 use crate::correlation::{MonitorRegion, RegionState, StateRow, Verdict};
 use crate::incident::{EventKind, Open};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
 
 /// An outage that only goes on is evaluated at least this often, ms.
-pub const LONGEST_UNCHANGED_MS: i64 = 600_000;
+pub const LONGEST_UNCHANGED_MS: TimeDelta = TimeDelta::from_mins(10);
 /// How far ahead it looks, ms. The last step is only for such an outage.
-const STEPS_MS: [i64; 4] = [8_000, 25_000, 60_000, LONGEST_UNCHANGED_MS];
+const STEPS_MS: [TimeDelta; 4] = [
+    TimeDelta::from_secs(8),
+    TimeDelta::from_secs(25),
+    TimeDelta::from_mins(1),
+    LONGEST_UNCHANGED_MS,
+];
 
 /// The time for a monitor that was evaluated with these `changes`. It holds while its agents keep reporting,
 /// and its assignments stay. `None` if it may change within seconds.
@@ -18,8 +24,8 @@ pub fn unchanged_until(
     snapshot: &MonitorSnapshot,
     changes: &MonitorChanges,
     rechecks: Rechecks,
-    now: i64,
-) -> Option<i64> {
+    now: Timestamp,
+) -> Option<Timestamp> {
     let (monitor, state) = (&snapshot.monitor, changes.state.as_ref().unwrap_or(&snapshot.state));
     // The region of a job is made for the time at which it is read.
     let is_job = monitor.spec.kind == Kind::Heartbeat;
@@ -54,14 +60,14 @@ pub fn unchanged_until(
 fn is_unchanged(
     mut later: MonitorSnapshot,
     (goes_on, rechecks): (bool, Rechecks),
-    at: i64,
+    at: Timestamp,
 ) -> bool {
     for seat in &mut later.monitor.seats {
         // Any other result than the same failure has the monitor evaluated.
         seat.row.iter_mut().filter(|_| goes_on).for_each(|row| row.observed_at = Some(at));
         seat.held.iter_mut().for_each(|held| held.complete_through = Some(at));
     }
-    let mut changes = evaluate(&mut later, &[], 0, at);
+    let mut changes = evaluate(&mut later, &[], TimeDelta::ZERO, at);
     rechecks.plan(&later, &mut changes, at);
     changes.state.is_none() && changes.change.is_none() && !changes.is_recheck_due
 }

@@ -5,36 +5,37 @@ use crate::correlation::{
     Evaluation, MonitorRegion, RegionRate, RegionState, RegionView, Thresholds, Verdict,
     evaluate_votes, last_observation, view,
 };
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use hyperverge_protocol::outcome::Reason;
 
 impl WatchedMonitor {
     /// Evaluates the regions at `now`. `before` is the previous verdict.
-    pub fn vote(&self, now: i64, before: Verdict) -> Evaluation {
+    pub fn vote(&self, now: Timestamp, before: Verdict) -> Evaluation {
         vote(&self.seats, &self.spec, before, now)
     }
 
     /// The verdict that a notification may rely on. It is unknown if it depends on regions that are
     /// recovering.
-    pub fn present_verdict(&self, now: i64) -> Verdict {
+    pub fn present_verdict(&self, now: Timestamp) -> Verdict {
         let kept = self.vote(now, Verdict::Down).verdict;
         if kept == self.vote(now, Verdict::Up).verdict { kept } else { Verdict::Unknown }
     }
 
     /// A quorum of regions has failed a check that began at this time or later. `None` for a failure
     /// rate, whose newest checks may be good.
-    pub fn failed_at(&self, now: i64) -> Option<i64> {
+    pub fn failed_at(&self, now: Timestamp) -> Option<Timestamp> {
         let evaluation = self.vote(now, Verdict::Down);
         let rows = self.seats.iter().filter_map(|seat| seat.row.as_ref());
-        let mut times: Vec<i64> =
+        let mut times: Vec<Timestamp> =
             rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at).collect();
         times.sort_unstable_by_key(|at| std::cmp::Reverse(*at));
         let at = times.get(evaluation.needed.saturating_sub(1) as usize).copied();
-        (!evaluation.is_rate()).then(|| at.unwrap_or(0))
+        (!evaluation.is_rate()).then(|| at.unwrap_or(Timestamp::UNIX_EPOCH))
     }
 
     /// When a region last saw the target healthy.
-    pub fn seen_healthy_at(&self, now: i64) -> Option<i64> {
+    pub fn seen_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
         let stale_after_ms = Thresholds::of(&self.spec).stale_after_ms;
         let seats = self.seats.iter();
         let seen = seats.filter_map(|seat| last_observation(seat, stale_after_ms, now));
@@ -43,15 +44,20 @@ impl WatchedMonitor {
 
     /// Since when results are missing, for a verdict that is unknown since `since`. Nothing is
     /// missing before the first check was due.
-    pub(super) fn missing_since(&self, since: i64) -> i64 {
+    pub(super) fn missing_since(&self, since: Timestamp) -> Timestamp {
         let held = self.seats.iter().filter_map(|seat| seat.held.as_ref());
-        held.map(|held| held.slots.due(held.first_slot)).fold(since, i64::max)
+        held.map(|held| held.slots.due(held.first_slot)).fold(since, Timestamp::max)
     }
 }
 
 /// Computes the verdict of `seats`. A region that was down counts as down until `recover_after` of
 /// its checks succeed. This can prolong a verdict, but never cause one.
-pub fn vote(seats: &[MonitorRegion], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
+pub fn vote(
+    seats: &[MonitorRegion],
+    spec: &MonitorSpec,
+    before: Verdict,
+    now: Timestamp,
+) -> Evaluation {
     let evaluation = count(seats, spec, before, now);
     let is_down =
         |seat: &&MonitorRegion| evaluation.of(RegionState::Down).any(|it| it.region == seat.region);
@@ -72,7 +78,11 @@ pub fn vote(seats: &[MonitorRegion], spec: &MonitorSpec, before: Verdict, now: i
     }
 }
 
-fn slow_at(seats: &[MonitorRegion], spec: &MonitorSpec, evaluation: &Evaluation) -> Option<i64> {
+fn slow_at(
+    seats: &[MonitorRegion],
+    spec: &MonitorSpec,
+    evaluation: &Evaluation,
+) -> Option<Timestamp> {
     let is_slow = |it: &&RegionView| it.reason == Some(Reason::Latency.as_str());
     let slow = evaluation.of(RegionState::Degraded).filter(is_slow);
     let rows =
@@ -83,7 +93,12 @@ fn slow_at(seats: &[MonitorRegion], spec: &MonitorSpec, evaluation: &Evaluation)
     newest.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
 }
 
-fn count(seats: &[MonitorRegion], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
+fn count(
+    seats: &[MonitorRegion],
+    spec: &MonitorSpec,
+    before: Verdict,
+    now: Timestamp,
+) -> Evaluation {
     let stale_after_ms = Thresholds::of(spec).stale_after_ms;
     // A job is the only region of its monitor.
     let quorum = if spec.kind == Kind::Heartbeat { Quorum::Any } else { spec.policy.quorum };

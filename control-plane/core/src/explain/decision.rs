@@ -3,6 +3,7 @@
 use super::planners::{self, Answer};
 use crate::correlation::{Scope, Verdict};
 use crate::incident::{Change, EventKind, Input};
+use crate::time::Timestamp;
 use crate::words::words;
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ use serde_json::Value;
 #[derive(Debug, Clone, Copy)]
 pub struct Stored<'a> {
     pub kind: &'a str,
-    pub at: i64,
+    pub at: Timestamp,
     pub verdict: Verdict,
     pub scope: Scope,
     pub summary: &'a str,
@@ -18,7 +19,7 @@ pub struct Stored<'a> {
     /// The name of the incident's subject.
     pub subject: &'a str,
     /// When the incident began.
-    pub started_at: i64,
+    pub started_at: Timestamp,
 }
 
 /// What the present planner decides.

@@ -1,6 +1,7 @@
 //! Describes an incident in one sentence, for a person who was woken at night.
 
 use crate::notification::DeliveryState;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
 
 /// The parts of the sentence.
@@ -8,9 +9,9 @@ use crate::time_text::{elapsed, utc};
 pub struct HeadlineInput<'a> {
     /// The newest summary of the incident.
     pub summary: &'a str,
-    pub started_at: i64,
-    pub opened_at: i64,
-    pub resolved_at: Option<i64>,
+    pub started_at: Timestamp,
+    pub opened_at: Timestamp,
+    pub resolved_at: Option<Timestamp>,
     /// The numbers of the worst verdict, if there was one.
     pub arithmetic: Option<String>,
     /// The notifications of its beginning, with their state.
@@ -25,8 +26,8 @@ pub struct NoticeStands<'a> {
     /// The channel's name.
     pub channel: &'a str,
     pub state: DeliveryState,
-    pub made_at: i64,
-    pub settled_at: Option<i64>,
+    pub made_at: Timestamp,
+    pub settled_at: Option<Timestamp>,
     pub last_error: Option<&'a str>,
     /// The name of the group's lead, if the notification came through the group.
     pub through: Option<&'a str>,
@@ -37,8 +38,10 @@ pub struct NoticeStands<'a> {
 /// Says what fails, since when, how that was decided, and who was notified.
 pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
     let known = match input.started_at - input.opened_at {
-        before if before > 0 => format!("had failed below its quorum for {}", elapsed(before)),
-        after => format!("was detected {} later", elapsed(after.saturating_neg())),
+        before if before > TimeDelta::ZERO => {
+            format!("had failed below its quorum for {}", elapsed(before))
+        }
+        after => format!("was detected {} later", elapsed(TimeDelta::ZERO.saturating_sub(after))),
     };
     let mut said = format!(
         "{}; it began at {} and {known}",
@@ -69,7 +72,7 @@ fn notifications(input: &HeadlineInput<'_>) -> String {
             DeliveryState::Delivered => {
                 let took = notice.settled_at.unwrap_or(notice.made_at) - input.started_at;
                 match notice.through {
-                    Some(lead) if took < 0 => {
+                    Some(lead) if took < TimeDelta::ZERO => {
                         format!("{channel} was notified of {lead} before it began")
                     }
                     _ => format!("{channel} was notified{with} {} after it began", elapsed(took)),

@@ -5,15 +5,16 @@
 //! decides now.
 
 use super::Stored;
+use crate::ids::RegionId;
 use crate::incident::{Change, Ending, Input, Open, end, fleet, follow, plan};
 use crate::liveness::{self, SilentRegion};
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use crate::vantage::{self, Fault, distrusted, trusted};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// What the present planner decides, compared with the stored decision.
 #[derive(Debug)]
@@ -44,7 +45,7 @@ struct Judged {
 }
 
 /// Repeats a decision about notifications.
-pub(super) fn paging(evidence: &Value, at: i64) -> Answer {
+pub(super) fn paging(evidence: &Value, at: Timestamp) -> Answer {
     let Some(Judged { input, plan: then, left_out }) = read(evidence) else {
         return Answer::Unreadable;
     };
@@ -115,7 +116,11 @@ impl Compared {
                 now.open.iter().find(is_it).and_then(|now| {
                     // The stored counts include what the evidence leaves out.
                     let fault = if left_out > 0 { &then } else { now };
-                    follow(None, distrusted(stored.subject, fault, 0, stored.at), stored.at)
+                    follow(
+                        None,
+                        distrusted(stored.subject, fault, TimeDelta::ZERO, stored.at),
+                        stored.at,
+                    )
                 })
             }
             Trust::Regained { subject, id } => {
@@ -143,7 +148,7 @@ struct Heard {
 #[serde(rename_all = "snake_case")]
 enum Silence {
     Silent(SilentRegion),
-    Heard(Uuid),
+    Heard(RegionId),
 }
 
 impl Heard {
@@ -157,7 +162,7 @@ impl Heard {
                     let region = if left_out > 0 { &then } else { now };
                     follow(
                         None,
-                        fleet::region_offline(stored.subject, region, 0, stored.at),
+                        fleet::region_offline(stored.subject, region, TimeDelta::ZERO, stored.at),
                         stored.at,
                     )
                 })

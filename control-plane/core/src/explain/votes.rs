@@ -2,6 +2,7 @@
 
 use crate::correlation::{DISTRUSTED, RegionState, RegionView};
 use crate::notification::{in_words, phrase};
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// One region of a monitor.
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct Vote {
     pub region: String,
     pub state: RegionState,
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
     /// Whether it has data. A region without data still counts for the quorum.

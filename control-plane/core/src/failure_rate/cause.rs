@@ -2,7 +2,8 @@
 
 use crate::correlation::CheckReport;
 use crate::notification::seen;
-use hyperverge_protocol::legacy;
+use crate::time::{Timestamp};
+use hyperverge_protocol::{legacy};
 use serde::{Deserialize, Serialize};
 
 /// How many of the newest failures must name a server, at most, before it is blamed.
@@ -18,7 +19,7 @@ pub(super) struct Cause {
     of_node: u32,
     failures: u32,
     /// When the first success after the newest failure started.
-    pub(super) ended_at: i64,
+    pub(super) ended_at: Timestamp,
 }
 
 impl Cause {

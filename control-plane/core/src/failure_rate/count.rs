@@ -4,8 +4,9 @@ use super::rule::LONGEST_RUN;
 use super::window::{CHECKS, Run, Window};
 use super::{Episode, RateRule, RecentChecks, UNDECIDED_EPISODES};
 use crate::correlation::{CheckReport, HISTORY_AFTER_MS, is_inconclusive};
+use crate::ids::RegionId;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
-use uuid::Uuid;
 
 /// Without a rate, this many failures in a row are an outage if the region was healthy before.
 const OUTAGE_FAILURES: u32 = 4;
@@ -15,11 +16,11 @@ const TOGETHER_CHECKS: u32 = 2;
 /// Good checks in a row, of all regions together, after which failures are forgotten.
 const FORGOTTEN_AFTER: u32 = 60;
 /// A check that is further ahead comes from before the clock was set back, ms.
-const AHEAD_MS: i64 = 10_000;
+const AHEAD_MS: TimeDelta = TimeDelta::from_secs(10);
 
 impl RecentChecks {
     /// Counts a check of a region. Pass them in the order of their start, as far as it is known.
-    pub fn count(&mut self, region_id: Uuid, check: &CheckReport, rule: &RateRule) {
+    pub fn count(&mut self, region_id: RegionId, check: &CheckReport, rule: &RateRule) {
         let fails = match check.outcome {
             Outcome::Ok | Outcome::Degraded => false,
             Outcome::Fail if !check.reason.as_deref().is_some_and(is_inconclusive) => true,
@@ -54,7 +55,7 @@ impl RecentChecks {
 
     /// Forgets regions without a vote, and what is too old or lies in the future. Without a rule,
     /// it forgets everything.
-    pub fn expire(&mut self, rule: Option<&RateRule>, now: i64) {
+    pub fn expire(&mut self, rule: Option<&RateRule>, now: Timestamp) {
         let Some(rule) = rule else { return *self = Self::default() };
         // After a change of the target, no region has a vote for a moment.
         if rule.voters.is_empty() {
@@ -80,12 +81,12 @@ impl RecentChecks {
     }
 
     /// Adds the successes that nobody has counted, because the monitor was not watched.
-    fn derive_successes(&mut self, at: i64, rule: &RateRule) {
+    fn derive_successes(&mut self, at: Timestamp, rule: &RateRule) {
         if self.is_watched() || self.episodes.is_empty() {
             self.derived_until = self.derived_until.max(at);
             return;
         }
-        let rounds = (at - self.derived_until).max(0) / rule.interval_ms;
+        let rounds = (at - self.derived_until).max(TimeDelta::ZERO) / rule.interval_ms;
         self.derived_until += rounds * rule.interval_ms;
         let rounds = u32::try_from(rounds).unwrap_or(CHECKS).min(CHECKS);
         for region_id in &rule.voters {
@@ -100,7 +101,7 @@ impl RecentChecks {
         }
     }
 
-    fn count_failure(&mut self, region_id: Uuid, check: &CheckReport, rule: &RateRule) {
+    fn count_failure(&mut self, region_id: RegionId, check: &CheckReport, rule: &RateRule) {
         let (at, unexplained) = (check.started_at, self.outage_after(rule));
         let window = self.regions.entry(region_id).or_default();
         let is_fresh = at - window.checked_at <= rule.thresholds.stale_after_ms;
@@ -135,7 +136,7 @@ impl RecentChecks {
         self.regions.values().filter(fails).count() >= rule.voters.len().max(2)
     }
 
-    fn count_success(&mut self, region_id: Uuid, at: i64, rule: &RateRule) {
+    fn count_success(&mut self, region_id: RegionId, at: Timestamp, rule: &RateRule) {
         let run = self.regions.entry(region_id).or_default().run.take();
         if let Some(run) = run.filter(|run| !run.is_shared) {
             self.add_run(region_id, (run.began_at, run.failures), rule);
@@ -155,11 +156,16 @@ impl RecentChecks {
         }
     }
 
-    fn add_run(&mut self, region_id: Uuid, (began_at, failures): (i64, u32), rule: &RateRule) {
+    fn add_run(
+        &mut self,
+        region_id: RegionId,
+        (began_at, failures): (Timestamp, u32),
+        rule: &RateRule,
+    ) {
         self.regions.entry(region_id).or_default().add_failures(failures);
         (self.good_in_a_row, self.needed) = (0, rule.needed);
         // An agent's checks are not exactly one interval apart.
-        let apart = rule.episode_ms() - 500;
+        let apart = rule.episode_ms() - TimeDelta::from_millis(500);
         if self.episodes.last().is_none_or(|last| began_at - last.began_at >= apart) {
             let too_many = (self.episodes.len() + 1).saturating_sub(UNDECIDED_EPISODES.end);
             self.episodes.drain(..too_many);

@@ -13,7 +13,8 @@
 
 use super::window::{CHECKS, Window};
 use super::{Episode, Rate, RateRule, RecentChecks};
-use uuid::Uuid;
+use crate::ids::RegionId;
+use crate::time::Timestamp;
 
 const EPISODES: usize = 6;
 /// A failure outweighs this many successes, times the policy's share in percent. It is the ratio
@@ -28,9 +29,9 @@ const ENDS_IN_REGION: u32 = 8;
 
 impl RecentChecks {
     /// The rate that the checks up to `at` show, if any. Makes the windows count from its start.
-    pub(super) fn find_rate(&mut self, at: i64, rule: &RateRule) -> Option<Rate> {
+    pub(super) fn find_rate(&mut self, at: Timestamp, rule: &RateRule) -> Option<Rate> {
         let repeats =
-            |(id, window): &(&Uuid, &Window)| window.runs().max(self.episodes_of(**id)) >= 2;
+            |(id, window): &(&RegionId, &Window)| window.runs().max(self.episodes_of(**id)) >= 2;
         let repeating = self.regions.iter().filter(repeats);
         if self.episodes.len() < EPISODES || repeating.count() < rule.needed {
             return None;
@@ -71,7 +72,7 @@ impl RecentChecks {
     }
 
     /// Measures the rate again, or ends it.
-    pub(super) fn follow_rate(&mut self, at: i64, rule: &RateRule) {
+    pub(super) fn follow_rate(&mut self, at: Timestamp, rule: &RateRule) {
         let Some(before) = self.rate.take() else { return };
         let needed = before.needed.unwrap_or(rule.needed).min(rule.needed);
         let (regions, typical) = self.failing_regions(needed);

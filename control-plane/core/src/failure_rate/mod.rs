@@ -20,11 +20,12 @@ mod rule;
 mod window;
 
 use crate::correlation::{MonitorRegion, RegionRate, RegionState};
+use crate::ids::RegionId;
+use crate::time::Timestamp;
 use crate::time_text::utc;
 use cause::Cause;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 use window::Window;
 
 pub use rule::RateRule;
@@ -39,17 +40,17 @@ const UNDECIDED_EPISODES: std::ops::Range<usize> = 3..12;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RecentChecks {
-    regions: BTreeMap<Uuid, Window>,
+    regions: BTreeMap<RegionId, Window>,
     /// The newest ones, in order.
     episodes: Vec<Episode>,
     /// Of all regions together, since the newest failure that counts.
     good_in_a_row: u32,
     /// Successes are derived from the time up to here.
-    derived_until: i64,
+    derived_until: Timestamp,
     cause: Cause,
     rate: Option<Rate>,
     /// When the last rate ended, until another check fails.
-    ended_at: Option<i64>,
+    ended_at: Option<Timestamp>,
     /// The quorum at the newest failure that counts.
     needed: usize,
 }
@@ -57,29 +58,29 @@ pub struct RecentChecks {
 /// The failures that began within one round of checks, by the first of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Episode {
-    began_at: i64,
-    region_id: Uuid,
+    began_at: Timestamp,
+    region_id: RegionId,
 }
 
 /// A failure rate that lasts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Rate {
-    since: i64,
+    since: Timestamp,
     /// Of the recent checks of `regions`.
     percent: u32,
-    regions: BTreeSet<Uuid>,
+    regions: BTreeSet<RegionId>,
     is_down: bool,
     /// When `is_down` last changed.
-    state_since: i64,
+    state_since: Timestamp,
     /// It lasts while so many regions fail. A new or a removed region is no reason to end it.
     #[serde(default)]
     needed: Option<usize>,
     /// The regions with a vote whose checks have shown whether they fail too.
     #[serde(default)]
-    decided: BTreeSet<Uuid>,
+    decided: BTreeSet<RegionId>,
     /// The other regions with a vote.
     #[serde(default)]
-    undecided: BTreeSet<Uuid>,
+    undecided: BTreeSet<RegionId>,
 }
 
 impl RecentChecks {
@@ -117,7 +118,7 @@ impl RecentChecks {
     }
 
     /// Whether one more scheduled check of a region changes nothing, if it ends as the last one did.
-    pub fn ignores_repetition(&self, region_id: Uuid, fails: bool) -> bool {
+    pub fn ignores_repetition(&self, region_id: RegionId, fails: bool) -> bool {
         let run = self.regions.get(&region_id).and_then(|window| window.run);
         let is_settled =
             if fails { run.is_some_and(|run| !run.is_counting()) } else { run.is_none() };
@@ -126,18 +127,18 @@ impl RecentChecks {
     }
 
     /// When the last rate ended, unless a check has failed since.
-    pub fn ended_at(&self) -> Option<i64> {
+    pub fn ended_at(&self) -> Option<Timestamp> {
         self.ended_at
     }
 
     /// When the outage began that a region is in, if its failures are too many for a rate.
-    pub fn outage_since(&self, region_id: Uuid) -> Option<i64> {
+    pub fn outage_since(&self, region_id: RegionId) -> Option<Timestamp> {
         self.regions.get(&region_id)?.run.filter(|run| run.is_outage).map(|run| run.began_at)
     }
 
     /// The share of a region's remembered checks that succeeded. It is 0 while the region is down.
     /// The monitor has had `rounds` intervals for checks.
-    pub fn good_share(&self, region_id: Uuid, fail_after: u32, rounds: u32) -> f64 {
+    pub fn good_share(&self, region_id: RegionId, fail_after: u32, rounds: u32) -> f64 {
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
         let newest = window.run.map_or(0, |run| run.failures);
         if self.outage_since(region_id).is_some() || (self.rate.is_none() && newest >= fail_after) {
@@ -149,14 +150,14 @@ impl RecentChecks {
     }
 
     /// The regions of the present rate, their state, and when that began.
-    pub fn present(&self) -> Option<(&BTreeSet<Uuid>, RegionState, i64)> {
+    pub fn present(&self) -> Option<(&BTreeSet<RegionId>, RegionState, Timestamp)> {
         let rate = self.rate.as_ref()?;
         let state = if rate.is_down { RegionState::Down } else { RegionState::Degraded };
         Some((&rate.regions, state, rate.state_since))
     }
 
     /// The regions that got their vote during the present rate, and have too few checks to tell.
-    pub fn undecided(&self) -> BTreeSet<Uuid> {
+    pub fn undecided(&self) -> BTreeSet<RegionId> {
         self.rate.as_ref().map(|rate| rate.undecided.clone()).unwrap_or_default()
     }
 
@@ -173,7 +174,7 @@ impl RecentChecks {
         }
     }
 
-    fn of_region(&self, region_id: Uuid) -> Option<RegionRate> {
+    fn of_region(&self, region_id: RegionId) -> Option<RegionRate> {
         let Some((regions, state, since)) = self.present() else {
             let ended = self.ended_at.map(|at| RegionRate::Ended { at });
             return ended.or(self.is_in_doubt().then_some(RegionRate::InDoubt));

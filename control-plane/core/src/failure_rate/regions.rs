@@ -2,8 +2,8 @@
 
 use super::window::{CHECKS, Window};
 use super::{RateRule, RecentChecks};
+use crate::ids::RegionId;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// A region that began this many of the remembered episodes fails.
 const EPISODES_IN_TURN: u32 = 2;
@@ -20,7 +20,7 @@ impl RecentChecks {
         if rate.regions.is_empty() {
             return self.forget();
         }
-        let is_decided = |id: &Uuid| {
+        let is_decided = |id: &RegionId| {
             // An older version did not store them.
             rate.decided.is_empty()
                 || rate.decided.contains(id)
@@ -31,18 +31,18 @@ impl RecentChecks {
         rate.needed = Some(rate.needed.unwrap_or(rule.needed).min(rate.regions.len()));
     }
 
-    pub(super) fn episodes_of(&self, region_id: Uuid) -> u32 {
+    pub(super) fn episodes_of(&self, region_id: RegionId) -> u32 {
         self.episodes.iter().map(|episode| u32::from(episode.region_id == region_id)).sum()
     }
 
     /// The regions that fail at least about as often as the quorum does, and the checks of those
     /// among them that do not fail far more often.
-    pub(super) fn failing_regions(&self, needed: usize) -> (BTreeSet<Uuid>, Vec<Window>) {
+    pub(super) fn failing_regions(&self, needed: usize) -> (BTreeSet<RegionId>, Vec<Window>) {
         let mut counts: Vec<u32> = self.regions.values().map(|it| it.failures()).collect();
         counts.sort_unstable_by(|a, b| b.cmp(a));
         let usual = counts.get(needed.saturating_sub(1)).copied().unwrap_or(0);
         // Long failures that move from region to region leave some windows empty for a while.
-        let fails = |(id, it): &(&Uuid, &Window)| {
+        let fails = |(id, it): &(&RegionId, &Window)| {
             4 * it.failures() >= usual.max(1) || self.episodes_of(**id) >= EPISODES_IN_TURN
         };
         let failing = || self.regions.iter().filter(fails);

@@ -1,12 +1,13 @@
 //! A monitor's `policy.failure_rate`, with what else the rule depends on.
 
 use crate::correlation::{MonitorRegion, Thresholds};
+use crate::ids::RegionId;
+use crate::time::TimeDelta;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::time::Duration;
-use uuid::Uuid;
 
 /// The shortest and the longest time between two episodes, ms. Otherwise it is one interval.
-const EPISODE_MS: (i64, i64) = (4_000, 25_000);
+const EPISODE_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(4), TimeDelta::from_secs(25));
 /// More failures in a row are an outage at any rate.
 pub(super) const LONGEST_RUN: u32 = 20;
 /// Failures in a row are unexplained if the rate makes them less likely than this.
@@ -18,19 +19,19 @@ pub struct RateRule {
     /// The shares of failed checks, in percent.
     pub(super) degraded: u32,
     pub(super) down: u32,
-    pub(super) interval_ms: i64,
-    pub(super) timeout_ms: i64,
+    pub(super) interval_ms: TimeDelta,
+    pub(super) timeout_ms: TimeDelta,
     pub(super) thresholds: Thresholds,
     /// The regions with a vote, and their quorum.
-    pub(super) voters: Vec<Uuid>,
+    pub(super) voters: Vec<RegionId>,
     pub(super) needed: usize,
 }
 
 impl RateRule {
     /// `None` if the rule is off. `voters` has each region with a vote, with its id if it has one.
-    pub fn new(spec: &MonitorSpec, voters: &[Option<Uuid>]) -> Option<Self> {
+    pub fn new(spec: &MonitorSpec, voters: &[Option<RegionId>]) -> Option<Self> {
         let shares = spec.policy.failure_rate.0.filter(|_| spec.kind != Kind::Heartbeat)?;
-        let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX).max(1);
+        let ms = |span: Duration| TimeDelta::from_std(span).max(TimeDelta::MILLISECOND);
         let needed = spec.policy.quorum.votes(u32::try_from(voters.len()).unwrap_or(u32::MAX));
         Some(Self {
             degraded: u32::from(shares.degraded.0).max(1),
@@ -49,7 +50,7 @@ impl RateRule {
         Self::new(spec, &voters.map(|seat| seat.region_id).collect::<Vec<_>>())
     }
 
-    pub(super) fn episode_ms(&self) -> i64 {
+    pub(super) fn episode_ms(&self) -> TimeDelta {
         self.interval_ms.clamp(EPISODE_MS.0, EPISODE_MS.1)
     }
 

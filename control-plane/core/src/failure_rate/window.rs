@@ -1,5 +1,6 @@
 //! The recent checks of one region.
 
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// How many checks of a region are remembered.
@@ -14,13 +15,13 @@ pub(super) struct Window {
     /// The failures that no success has followed yet.
     pub(super) run: Option<Run>,
     /// When the newest counted check started.
-    pub(super) checked_at: i64,
+    pub(super) checked_at: Timestamp,
 }
 
 /// Failures in a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Run {
-    pub(super) began_at: i64,
+    pub(super) began_at: Timestamp,
     pub(super) failures: u32,
     /// They are too many in a row for the region to have the state of a rate.
     pub(super) is_outage: bool,

@@ -3,15 +3,16 @@
 use super::{MonitorPlan, PhasesMs};
 use crate::assignment::Slots;
 use crate::history::Through;
+use crate::ids::MonitorId;
 use crate::results::NewResult;
 use crate::series::StoredCheck;
+use crate::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_protocol::wire::Outcome;
 use rand::{Rng, RngExt};
 use std::f64::consts::TAU;
 use std::ops::Range;
-use uuid::Uuid;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// Durations rise and fall by this share over a day.
 const DAILY_WAVE: f64 = 0.06;
 /// Single durations differ by up to this share.
@@ -19,7 +20,7 @@ const NOISE: f64 = 0.15;
 /// The share of checks that take up to twice as long.
 const OUTLIERS: f64 = 0.02;
 /// From the end of a check until it is stored, ms.
-const DELIVERY_MS: i64 = 200;
+const DELIVERY_MS: TimeDelta = TimeDelta::from_millis(200);
 const GOOD_BODY: &[u8] = b"ok\n";
 const FAILED_BODY: &[u8] = b"This outage is generated. It did not happen.\n";
 
@@ -28,13 +29,13 @@ const FAILED_BODY: &[u8] = b"This outage is generated. It did not happen.\n";
 pub struct Period {
     pub revision: i64,
     pub slots: Slots,
-    pub range: Range<i64>,
+    pub range: Range<Timestamp>,
 }
 
 impl Period {
     /// The slots that are due within both this period and `range`.
-    pub fn slots_within(&self, range: &Range<i64>) -> Range<i64> {
-        let first_from = |at: i64| self.slots.first_after(at - 1);
+    pub fn slots_within(&self, range: &Range<Timestamp>) -> Range<i64> {
+        let first_from = |at: Timestamp| self.slots.first_after(at - TimeDelta::MILLISECOND);
         first_from(range.start.max(self.range.start))..first_from(range.end.min(self.range.end))
     }
 }
@@ -42,7 +43,7 @@ impl Period {
 /// Makes up the checks of a series.
 #[derive(Debug, Clone)]
 pub struct SeriesGenerator {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub region: String,
     pub agent_id: String,
     /// The address that the checks connect to.
@@ -50,7 +51,7 @@ pub struct SeriesGenerator {
     /// In order, and without gaps.
     pub periods: Vec<Period>,
     /// When the past ends, ms.
-    pub end: i64,
+    pub end: Timestamp,
 }
 
 impl SeriesGenerator {
@@ -58,7 +59,7 @@ impl SeriesGenerator {
     pub fn checks(
         &self,
         plan: &MonitorPlan,
-        range: &Range<i64>,
+        range: &Range<Timestamp>,
         rng: &mut impl Rng,
     ) -> Vec<StoredCheck> {
         let Some(usual) = plan.regions.get(&self.region) else { return Vec::new() };
@@ -82,9 +83,9 @@ impl SeriesGenerator {
     }
 
     fn success(&self, period: &Period, slot: i64, phases: &PhasesMs, factor: f64) -> StoredCheck {
-        let phases = phases.map(|ms| ms.map(|ms| (ms * factor * 1e3) as i64));
-        let due_us = period.slots.due(slot) * 1_000;
-        let ended_us = due_us + phases.iter().flatten().sum::<i64>();
+        let phases = phases.map(|ms| ms.map(|ms| Micros::from_micros((ms * factor * 1e3) as i64)));
+        let due_us = period.slots.due(slot).to_micros();
+        let ended_us = due_us + phases.into_iter().flatten().sum::<Micros>();
         let [resolve_us, connect_us, tls_us, processing_us, transfer_us] = phases;
         let row = NewResult {
             monitor_id: self.monitor_id,
@@ -104,8 +105,8 @@ impl SeriesGenerator {
             body_bytes: GOOD_BODY.len() as i64,
             ..NewResult::default()
         };
-        let received_at = ended_us / 1_000 + DELIVERY_MS;
-        let through = Through::Said(ended_us / 1_000);
+        let received_at = ended_us.to_millis() + DELIVERY_MS;
+        let through = Through::Said(ended_us.to_millis());
         StoredCheck { agent_id: self.agent_id.clone(), received_at, through, row }
     }
 }
@@ -124,8 +125,9 @@ fn failure(row: NewResult) -> NewResult {
 
 /// The factor by which a check at the time `at` differs from the usual duration. The demo's target
 /// uses it too, so that real checks continue the generated ones.
-pub fn variation(at: i64, rng: &mut impl Rng) -> f64 {
-    let wave = DAILY_WAVE * (TAU * at.rem_euclid(DAY_MS) as f64 / DAY_MS as f64).sin();
+pub fn variation(at: Timestamp, rng: &mut impl Rng) -> f64 {
+    let wave = DAILY_WAVE
+        * (TAU * at.rem_euclid(DAY_MS).as_millis() as f64 / DAY_MS.as_millis() as f64).sin();
     let (first, second): (f64, f64) = (rng.random(), rng.random());
     let outlier = if first < OUTLIERS { second } else { 0.0 };
     1.0 + wave + NOISE * (first + second - 1.0) + outlier

@@ -1,5 +1,6 @@
 //! What a generated past contains. `hyperverge-control-plane generate-past` reads it as JSON.
 
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,20 +65,20 @@ pub struct InvalidPlan(String);
 
 impl Episode {
     /// Its time in a past that ends at `end`, ms.
-    pub fn range(self, end: i64) -> Range<i64> {
+    pub fn range(self, end: Timestamp) -> Range<Timestamp> {
         let start = before(end, self.ago);
-        start..start.saturating_add_unsigned(self.lasts.as_millis())
+        start..start.saturating_add(TimeDelta::from_std(self.lasts.0))
     }
 }
 
 impl PastPlan {
     /// When a past that ends at `end` begins, ms.
-    pub fn start(&self, end: i64) -> i64 {
+    pub fn start(&self, end: Timestamp) -> Timestamp {
         before(end, self.length)
     }
 
     /// When its recent part begins, ms.
-    pub fn recent_start(&self, end: i64) -> i64 {
+    pub fn recent_start(&self, end: Timestamp) -> Timestamp {
         before(end, self.recent)
     }
 
@@ -109,8 +110,10 @@ impl PastPlan {
         let mut durations = phases.flatten().flatten();
         let mut episodes = monitor.outage.into_iter().chain(slowdown.map(|it| it.time));
         let is_within = |episode: Episode| {
-            let range = episode.range(0);
-            self.start(0) < range.start && !range.is_empty() && range.end <= self.recent_start(0)
+            let range = episode.range(Timestamp::UNIX_EPOCH);
+            self.start(Timestamp::UNIX_EPOCH) < range.start
+                && !range.is_empty()
+                && range.end <= self.recent_start(Timestamp::UNIX_EPOCH)
         };
         let revisions = std::iter::once(&self.length).chain(&monitor.edits);
         let is_in_order = revisions.zip(&monitor.edits).all(|(before, edit)| before.0 > edit.0);
@@ -128,8 +131,8 @@ impl PastPlan {
     }
 }
 
-fn before(end: i64, span: Span) -> i64 {
-    end.saturating_sub_unsigned(span.as_millis())
+fn before(end: Timestamp, span: Span) -> Timestamp {
+    end.saturating_sub(TimeDelta::from_std(span.0))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! data until its next deadline, which is at least its whole grace after the absence.
 
 use super::{NoData, Reported, by_reports, schedule};
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// The reason of a job whose report may be lost.
@@ -20,7 +21,7 @@ pub(super) fn presumed(spec: &MonitorSpec, reported: &Reported) -> Option<(Repor
         if absence.end <= expected.start || expected.end <= absence.start {
             continue;
         }
-        let since = by_reports(spec, &presumed, i64::MIN).look_at;
+        let since = by_reports(spec, &presumed, Timestamp::MIN).look_at;
         let missing_since = since.max(absence.end.saturating_add(grace));
         no_data.get_or_insert(NoData { since, missing_since, reason: REPORT_LOST });
         let reported_at = match spec.heartbeat.cron {
@@ -36,9 +37,10 @@ pub(super) fn presumed(spec: &MonitorSpec, reported: &Reported) -> Option<(Repor
 mod tests {
     use super::super::{Report, standing};
     use super::*;
+    use crate::time::units::ts;
     use std::ops::Range;
 
-    const HOUR: i64 = 3_600_000;
+    const HOUR: i64 = 60 * MINUTE;
     const MINUTE: i64 = 60_000;
 
     fn spec(options: &str) -> MonitorSpec {
@@ -49,10 +51,11 @@ mod tests {
 
     /// The state at each of these minutes, of a job that reported at minute 0.
     fn states(spec: &MonitorSpec, absence: Range<i64>, minutes: [i64; 4]) -> [&'static str; 4] {
-        let absences = vec![Range { start: absence.start * MINUTE, end: absence.end * MINUTE }];
-        let reported = Reported { ended_at: Some(0), absences, ..Reported::default() };
+        let absences =
+            vec![Range { start: ts(absence.start * MINUTE), end: ts(absence.end * MINUTE) }];
+        let reported = Reported { ended_at: Some(ts(0)), absences, ..Reported::default() };
         minutes.map(|minute| {
-            let standing = standing(spec, &reported, minute * MINUTE);
+            let standing = standing(spec, &reported, ts(minute * MINUTE));
             let no_data = standing.no_data.map(|no_data| no_data.reason);
             standing.fault.map(|fault| fault.reason.word).or(no_data).unwrap_or("up")
         })
@@ -83,8 +86,8 @@ mod tests {
     #[test]
     fn job_without_any_report_is_unknown_until_its_first_deadline() {
         let (hourly, reported) = (spec(r#""interval": "1h""#), Reported::default());
-        assert_eq!(standing(&hourly, &reported, HOUR).no_data.unwrap().reason, "pending");
-        assert!(standing(&hourly, &reported, 2 * HOUR).fault.is_some());
+        assert_eq!(standing(&hourly, &reported, ts(HOUR)).no_data.unwrap().reason, "pending");
+        assert!(standing(&hourly, &reported, ts(2 * HOUR)).fault.is_some());
     }
 
     #[test]
@@ -92,8 +95,8 @@ mod tests {
         let (hourly, mut reported) = (spec(r#""interval": "1h""#), Reported::default());
         for (report, at) in [(Report::Start, 0), (Report::Success, MINUTE), (Report::Success, HOUR)]
         {
-            reported.take(&hourly, report, None, at);
+            reported.take(&hourly, report, None, ts(at));
         }
-        assert_eq!(standing(&hourly, &reported, HOUR).due_at, 2 * HOUR);
+        assert_eq!(standing(&hourly, &reported, ts(HOUR)).due_at, ts(2 * HOUR));
     }
 }

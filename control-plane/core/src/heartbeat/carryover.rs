@@ -3,6 +3,7 @@
 
 use super::flood::gravity;
 use super::{Fault, LastFault, NoData, REPORT_LOST, Reported, Standing, schedule, undelayed};
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::heartbeat::FAILED;
 use serde::{Deserialize, Serialize};
@@ -10,17 +11,17 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Carryover {
     /// A new fault does not begin before this time.
-    at: i64,
+    at: Timestamp,
     fault: Option<LastFault>,
     /// Since when it has no data, because a report may be lost.
-    lost_at: Option<i64>,
+    lost_at: Option<Timestamp>,
     /// The next report is not due before this time.
-    pub(super) due_at: Option<i64>,
+    pub(super) due_at: Option<Timestamp>,
 }
 
 impl Reported {
     /// Notes that the job's monitor changes from `before` to `after`.
-    pub fn edit(&mut self, before: &MonitorSpec, after: &MonitorSpec, now: i64) {
+    pub fn edit(&mut self, before: &MonitorSpec, after: &MonitorSpec, now: Timestamp) {
         let restarted = Self { watched_since: now, ..Self::default() };
         if !before.enabled || before.kind != after.kind {
             // Nobody expected reports, so none is missing. But a run that failed has still failed.
@@ -46,7 +47,7 @@ impl Reported {
     }
 
     /// Keeps `fault` although a new run starts.
-    pub(super) fn carry(&mut self, fault: Fault, now: i64) {
+    pub(super) fn carry(&mut self, fault: Fault, now: Timestamp) {
         let due_at = self.carryover().and_then(|it| it.due_at);
         let at = self.carryover().map_or(self.ended_at.unwrap_or(now).min(now), |it| it.at);
         self.carryover = Some(Carryover {
@@ -86,6 +87,7 @@ mod tests {
     use super::super::tests::job;
     use super::super::{Report, standing};
     use super::*;
+    use crate::time::units::ts;
     use hyperverge_protocol::duration::Span;
 
     const MINUTE: i64 = 60_000;
@@ -99,25 +101,25 @@ mod tests {
 
     fn reported(report: Report) -> Reported {
         let mut reported = Reported::default();
-        reported.take(&every(60), report, None, 0);
+        reported.take(&every(60), report, None, ts(0));
         reported
     }
 
     /// The reason of the job's state, and the minute in which that began.
     fn state(spec: &MonitorSpec, reported: &Reported, minute: i64) -> (&'static str, i64) {
-        let Standing { fault, no_data, .. } = standing(spec, reported, minute * MINUTE);
-        let fault = fault.map(|it| (it.reason.word, it.since / MINUTE));
-        fault.or(no_data.map(|it| (it.reason, it.since / MINUTE))).unwrap_or(("up", 0))
+        let Standing { fault, no_data, .. } = standing(spec, reported, ts(minute * MINUTE));
+        let fault = fault.map(|it| (it.reason.word, it.since.as_millis() / MINUTE));
+        fault.or(no_data.map(|it| (it.reason, it.since.as_millis() / MINUTE))).unwrap_or(("up", 0))
     }
 
     #[test]
     fn longer_interval_keeps_the_fault_until_a_success() {
         for (minute, fault) in [(62, ("heartbeat_late", 61)), (70, ("heartbeat_missed", 65))] {
             let (mut reported, daily) = (reported(Report::Success), every(1_440));
-            reported.edit(&every(60), &daily, minute * MINUTE);
-            reported.edit(&daily, &daily, 80 * MINUTE);
+            reported.edit(&every(60), &daily, ts(minute * MINUTE));
+            reported.edit(&daily, &daily, ts(80 * MINUTE));
             assert_eq!(state(&daily, &reported, 90), fault);
-            reported.take(&daily, Report::Success, None, 91 * MINUTE);
+            reported.take(&daily, Report::Success, None, ts(91 * MINUTE));
             assert_eq!(state(&daily, &reported, 91).0, "up");
         }
     }
@@ -125,7 +127,7 @@ mod tests {
     #[test]
     fn shorter_interval_counts_from_the_edit() {
         let mut reported = reported(Report::Success);
-        reported.edit(&every(60), &every(10), 30 * MINUTE);
+        reported.edit(&every(60), &every(10), ts(30 * MINUTE));
         assert_eq!(state(&every(10), &reported, 40).0, "up");
         assert_eq!(state(&every(10), &reported, 50), ("heartbeat_missed", 45));
     }
@@ -133,22 +135,22 @@ mod tests {
     #[test]
     fn other_edit_keeps_the_deadline() {
         let mut reported = reported(Report::Success);
-        reported.edit(&every(60), &every(60), 30 * MINUTE);
+        reported.edit(&every(60), &every(60), ts(30 * MINUTE));
         assert_eq!(state(&every(60), &reported, 66), ("heartbeat_missed", 65));
     }
 
     #[test]
     fn edit_does_not_find_a_lost_report() {
         let mut reported = reported(Report::Success);
-        reported.absences.push(55 * MINUTE..62 * MINUTE);
-        reported.edit(&every(60), &every(1_440), 70 * MINUTE);
+        reported.absences.push(ts(55 * MINUTE)..ts(62 * MINUTE));
+        reported.edit(&every(60), &every(1_440), ts(70 * MINUTE));
         assert_eq!(state(&every(1_440), &reported, 80), (REPORT_LOST, 61));
     }
 
     #[test]
     fn start_is_no_recovery() {
         let (spec, mut late) = (every(60), reported(Report::Success));
-        late.take(&spec, Report::Start, None, 62 * MINUTE);
+        late.take(&spec, Report::Start, None, ts(62 * MINUTE));
         assert_eq!(state(&spec, &late, 63), ("heartbeat_late", 61));
         assert_eq!(state(&spec, &reported(Report::Start), 1).0, "pending");
     }
@@ -161,8 +163,8 @@ mod tests {
         {
             let mut reported = reported(report);
             for minute in [10, 200] {
-                reported.edit(&every(60), &paused, minute * MINUTE);
-                reported.edit(&paused, &every(60), (minute + 100) * MINUTE);
+                reported.edit(&every(60), &paused, ts(minute * MINUTE));
+                reported.edit(&paused, &every(60), ts((minute + 100) * MINUTE));
             }
             assert_eq!(state(&every(60), &reported, 301), (reason, 300));
         }

@@ -8,11 +8,12 @@
 //! | has a minute or an hour that begins with `*` | does not run | runs twice |
 //! | has a fixed time | runs when the clock has changed | runs once |
 
+use crate::time::{TimeDelta, Timestamp};
 use croner::Cron;
 use croner::parser::{CronParser, Seconds, Year};
+use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp};
 
 /// Words that people can write instead of five fields.
 const NAMED: [(&str, &str); 7] = [
@@ -65,8 +66,11 @@ impl Crontab {
     }
 
     /// The first run after `after_ms`. `None` if it never runs, as on the 30th of February.
-    pub fn next(&self, after_ms: i64) -> Option<i64> {
-        let mut from = Timestamp::from_second(after_ms.div_euclid(1_000).checked_add(1)?).ok()?;
+    pub fn next(&self, after_ms: Timestamp) -> Option<Timestamp> {
+        let mut from = jiff::Timestamp::from_second(
+            after_ms.div_euclid(TimeDelta::from_secs(1)).checked_add(1)?,
+        )
+        .ok()?;
         loop {
             let offset = self.zone.to_offset(from);
             let wall = self.on_wall_clock(offset.to_datetime(from))?;
@@ -75,13 +79,13 @@ impl Crontab {
                 Some(change) => {
                     from = change.timestamp();
                     if self.is_fixed && wall < change.offset().to_datetime(from) {
-                        return Some(from.as_millisecond());
+                        return Some(Timestamp::from_millis(from.as_millisecond()));
                     }
                 }
                 None if self.is_fixed && self.zone.to_timestamp(wall).ok()? < at => {
                     from = at.checked_add(SECOND).ok()?;
                 }
-                None => return Some(at.as_millisecond()),
+                None => return Some(Timestamp::from_millis(at.as_millisecond())),
             }
         }
     }
@@ -108,10 +112,11 @@ fn without_long_steps((field, (first, last)): (&&str, (u32, u32))) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ts;
 
     #[test]
     fn line_runs_when_cron_runs_it() {
-        let ms = |text: &str| text.parse::<Timestamp>().expect("a time").as_millisecond();
+        let ms = |text: &str| text.parse::<jiff::Timestamp>().expect("a time").as_millisecond();
         for (line, after, next) in [
             ("30 2 * * *", "2027-10-31T02:30+02", "2027-11-01T02:30+01"),
             ("30 2 * * *", "2027-10-31T02:10+01", "2027-11-01T02:30+01"),
@@ -125,8 +130,8 @@ mod tests {
         ] {
             let crontab = Crontab::parse(line, TimeZone::get("Europe/Berlin").expect("a zone"));
             assert_eq!(
-                crontab.and_then(|it| it.next(ms(after))),
-                Some(ms(next)),
+                crontab.and_then(|it| it.next(ts(ms(after)))),
+                Some(ts(ms(next))),
                 "{line} after {after}"
             );
         }

@@ -7,23 +7,24 @@
 
 use super::{Fault, Standing};
 use crate::correlation::RegionState;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, LONG, MISSED};
 use serde::{Deserialize, Serialize};
 
 /// Recoveries in quick succession that count at once.
 const RECOVERIES: i64 = 10;
 /// The budget gains one recovery in this time, ms.
-const REFILL_MS: i64 = 60_000;
+const REFILL_MS: TimeDelta = TimeDelta::from_mins(1);
 /// How long a recovery beyond the budget must last before it counts, ms.
-const SETTLE_MS: i64 = 3_000;
+const SETTLE_MS: TimeDelta = TimeDelta::from_secs(3);
 
 /// The recent recoveries of a job.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Recoveries {
     /// When the budget is full again.
-    pub refilled_at: i64,
+    pub refilled_at: Timestamp,
     /// When the last delayed recovery counts.
-    pub settles_at: Option<i64>,
+    pub settles_at: Option<Timestamp>,
     /// What counts until then.
     pub fault: Option<LastFault>,
 }
@@ -31,14 +32,14 @@ pub struct Recoveries {
 /// A [`Fault`] as it is stored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastFault {
-    since: i64,
+    since: Timestamp,
     reason: String,
     message: String,
 }
 
 impl Recoveries {
     /// Notes that a report changed what is wrong from `before` to `after`.
-    pub(super) fn note(&mut self, before: Option<Fault>, after: Option<&Fault>, now: i64) {
+    pub(super) fn note(&mut self, before: Option<Fault>, after: Option<&Fault>, now: Timestamp) {
         let Some(before) = before.filter(|before| gravity(Some(before)) > gravity(after)) else {
             return;
         };
@@ -55,7 +56,7 @@ impl Recoveries {
     }
 
     /// Keeps the last fault in `standing` while the recovery from it settles.
-    pub(super) fn delay(&self, standing: Standing, now: i64) -> Standing {
+    pub(super) fn delay(&self, standing: Standing, now: Timestamp) -> Standing {
         match self.settling(now) {
             Some((fault, look_at)) if gravity(Some(&fault)) > gravity(standing.fault.as_ref()) => {
                 Standing { look_at, fault: Some(fault), ..standing }
@@ -65,8 +66,10 @@ impl Recoveries {
     }
 
     /// The fault that still counts at `now`, and until when.
-    fn settling(&self, now: i64) -> Option<(Fault, i64)> {
-        let until = self.settles_at.filter(|until| (1..=SETTLE_MS).contains(&(until - now)))?;
+    fn settling(&self, now: Timestamp) -> Option<(Fault, Timestamp)> {
+        let until = self
+            .settles_at
+            .filter(|until| (TimeDelta::MILLISECOND..=SETTLE_MS).contains(&(*until - now)))?;
         Some((self.fault.clone()?.fault()?, until))
     }
 }
@@ -95,6 +98,7 @@ pub(super) fn gravity(fault: Option<&Fault>) -> u8 {
 mod tests {
     use super::super::tests::job;
     use super::super::{Report, Reported, standing};
+    use crate::time::units::ts;
     use proptest::prelude::*;
 
     const REPORTS: [Report; 4] = [Report::Start, Report::Success, Report::Failure, Report::Log];
@@ -104,8 +108,8 @@ mod tests {
         let (spec, mut reported) = (job(""), Reported::default());
         for minute in 0..100 {
             let (report, now) = (REPORTS[1 + minute % 2], minute as i64 * 60_000);
-            reported.take(&spec, report, None, now);
-            let is_down = standing(&spec, &reported, now).fault.is_some();
+            reported.take(&spec, report, None, ts(now));
+            let is_down = standing(&spec, &reported, ts(now)).fault.is_some();
             assert_eq!(is_down, report == Report::Failure, "minute {minute}");
         }
     }
@@ -113,11 +117,11 @@ mod tests {
     #[test]
     fn start_in_the_millisecond_of_the_last_end_counts() {
         let (spec, mut reported) = (job(r#""max_run": "1m""#), Reported::default());
-        reported.take(&spec, Report::Success, None, 5);
-        reported.take(&spec, Report::Start, None, 5);
-        assert!(standing(&spec, &reported, 61_000).fault.is_some(), "it runs too long");
-        reported.take(&spec, Report::Success, None, 5);
-        assert_eq!(standing(&spec, &reported, 61_000).fault, None);
+        reported.take(&spec, Report::Success, None, ts(5));
+        reported.take(&spec, Report::Start, None, ts(5));
+        assert!(standing(&spec, &reported, ts(61_000)).fault.is_some(), "it runs too long");
+        reported.take(&spec, Report::Success, None, ts(5));
+        assert_eq!(standing(&spec, &reported, ts(61_000)).fault, None);
     }
 
     proptest! {
@@ -134,12 +138,12 @@ mod tests {
             let (mut now, mut was_down, mut changes) = (0, false, 0);
             for (report, pause) in flood.chain([(last, 0)]) {
                 now += pause;
-                reported.take(&spec, report, None, now);
-                let is_down = standing(&spec, &reported, now).fault.is_some();
+                reported.take(&spec, report, None, ts(now));
+                let is_down = standing(&spec, &reported, ts(now)).fault.is_some();
                 changes += u32::from(std::mem::replace(&mut was_down, is_down) != is_down);
             }
             prop_assert!(changes < 60, "{changes} changes");
-            prop_assert_eq!(standing(&spec, &reported, now + 3_000).fault.is_some(), fails);
+            prop_assert_eq!(standing(&spec, &reported, ts(now + 3_000)).fault.is_some(), fails);
         }
     }
 }

@@ -12,6 +12,7 @@ mod schedule;
 use crate::assignment::Slots;
 use crate::correlation::{MonitorRegion, RegionAssignment, RegionState, StateRow};
 use crate::secrets::MARKER;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::utc;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -79,24 +80,24 @@ words!(
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reported {
     /// Since when it is expected to report.
-    pub watched_since: i64,
-    pub started_at: Option<i64>,
-    pub ended_at: Option<i64>,
+    pub watched_since: Timestamp,
+    pub started_at: Option<Timestamp>,
+    pub ended_at: Option<Timestamp>,
     /// How the last run failed, if it did.
     pub failure: Option<String>,
     pub recoveries: Recoveries,
     pub carryover: Option<Carryover>,
     /// The times since its last report in which nobody received reports, in order.
-    pub absences: Vec<Range<i64>>,
+    pub absences: Vec<Range<Timestamp>>,
 }
 
 /// The state of a job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
     /// When the next report is due.
-    pub due_at: i64,
+    pub due_at: Timestamp,
     /// When its state changes without a further report. Never, if it is down already.
-    pub look_at: i64,
+    pub look_at: Timestamp,
     /// What is wrong.
     pub fault: Option<Fault>,
     /// Set if nothing is known to be wrong, and no report says that all is well.
@@ -106,9 +107,9 @@ pub struct Standing {
 /// Why nothing is known about a job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NoData {
-    pub since: i64,
+    pub since: Timestamp,
     /// Since when a report is overdue.
-    pub missing_since: i64,
+    pub missing_since: Timestamp,
     pub reason: &'static str,
 }
 
@@ -116,14 +117,20 @@ pub struct NoData {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
     pub state: RegionState,
-    pub since: i64,
+    pub since: Timestamp,
     pub reason: &'static ReasonInfo,
     pub message: String,
 }
 
 impl Reported {
     /// Adds a report. Programs end with exit code 0 when they succeed.
-    pub fn take(&mut self, spec: &MonitorSpec, report: Report, exit_code: Option<i64>, now: i64) {
+    pub fn take(
+        &mut self,
+        spec: &MonitorSpec,
+        report: Report,
+        exit_code: Option<i64>,
+        now: Timestamp,
+    ) {
         let before = undelayed(spec, self, now).fault;
         if let Some(fault) = before.clone().filter(|_| report == Report::Start) {
             self.carry(fault, now);
@@ -134,10 +141,11 @@ impl Reported {
     }
 
     /// The times of start and end keep the order of the reports, also within one millisecond.
-    fn record(&mut self, report: Report, exit_code: Option<i64>, now: i64) {
+    fn record(&mut self, report: Report, exit_code: Option<i64>, now: Timestamp) {
         let failure = match (report, exit_code) {
             (Report::Start, _) => {
-                self.started_at = Some(now).max(self.ended_at.map(|ended| ended + 1));
+                self.started_at =
+                    Some(now).max(self.ended_at.map(|ended| ended + TimeDelta::MILLISECOND));
                 return;
             }
             (Report::Log, _) => return,
@@ -153,7 +161,7 @@ impl Reported {
     }
 
     /// When it last reported, or else since when it is expected to.
-    pub fn last_at(&self) -> i64 {
+    pub fn last_at(&self) -> Timestamp {
         self.started_at.max(self.ended_at).unwrap_or(self.watched_since)
     }
 
@@ -164,18 +172,18 @@ impl Reported {
     }
 
     /// When the present run began. `None`: nothing is running.
-    fn running(&self) -> Option<i64> {
+    fn running(&self) -> Option<Timestamp> {
         self.started_at.filter(|began| self.ended_at.is_none_or(|ended| ended < *began))
     }
 }
 
 /// The state of the job at `now`.
-pub fn standing(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
+pub fn standing(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
     reported.recoveries.delay(undelayed(spec, reported, now), now)
 }
 
 /// The state if every recovery counted at once.
-fn undelayed(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
+fn undelayed(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
     let mut standing = by_reports(spec, reported, now);
     if let Some((presumed, no_data)) = absence::presumed(spec, reported) {
         let later = by_reports(spec, &presumed, now);
@@ -192,14 +200,14 @@ fn undelayed(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
     reported.carryover().into_iter().fold(standing, |standing, it| it.apply(standing))
 }
 
-fn overdue(reported: &Reported, due_at: i64) -> String {
+fn overdue(reported: &Reported, due_at: Timestamp) -> String {
     let last = reported.ended_at.map(|ended| format!("no report since {}", utc(ended)));
     let last = last.unwrap_or_else(|| "no report yet".to_owned());
     format!("{last}, expected by {}", utc(due_at))
 }
 
 /// The state by the last reports alone.
-fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
+fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
     let options = &spec.heartbeat;
     let due_at = schedule::due(spec, reported);
     let missed_at = due_at.saturating_add(millis(options.grace));
@@ -208,7 +216,7 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
     let long_at = running.map(|began| began.saturating_add(millis(options.max_run)));
     let faulty = |state, since, reason, message| {
         let fault = Fault { state, since, reason, message };
-        Standing { due_at, look_at: i64::MAX, fault: Some(fault), no_data: None }
+        Standing { due_at, look_at: Timestamp::MAX, fault: Some(fault), no_data: None }
     };
     if let (Some(began), Some(long_at)) = (running, long_at.filter(|at| *at <= now)) {
         let (began, most) = (utc(began), options.max_run);
@@ -233,8 +241,9 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
 }
 
 /// Turns the state of a job at `now` into the only region of its monitor.
-pub fn seat(revision: i64, standing: Standing, now: i64) -> MonitorRegion {
-    let missing_since = standing.no_data.as_ref().map_or(0, |no_data| no_data.missing_since);
+pub fn seat(revision: i64, standing: Standing, now: Timestamp) -> MonitorRegion {
+    let missing_since =
+        standing.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
     let fault = standing.fault.map(|it| (it.state, it.since, it.reason.word, Some(it.message)));
     let no_data = standing.no_data.map(|it| (RegionState::Unknown, it.since, it.reason, None));
     let row = fault.or(no_data).map(|(state, since, reason, message)| StateRow {
@@ -257,7 +266,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> MonitorRegion {
         revision,
         first_slot: 0,
         // No report is missing before the first slot.
-        slots: Slots::new(missing_since, 1_000),
+        slots: Slots::new(missing_since, TimeDelta::from_secs(1)),
         predecessor_through: Some(now),
         complete_through: Some(now),
         distrusted: false,
@@ -276,6 +285,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> MonitorRegion {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ts;
 
     const MINUTE: i64 = 60_000;
 
@@ -289,7 +299,7 @@ mod tests {
 
     /// The word and the beginning of the message. Empty if nothing is wrong.
     fn fault(spec: &MonitorSpec, reported: &Reported, now: i64) -> String {
-        let fault = standing(spec, reported, now * MINUTE).fault;
+        let fault = standing(spec, reported, ts(now * MINUTE)).fault;
         fault.map_or_else(String::new, |fault| {
             format!("{}: {}", fault.reason.word, fault.message.split(',').next().unwrap_or(""))
         })
@@ -302,20 +312,20 @@ mod tests {
         assert_eq!(fault(&spec, &reported, 64), "");
         assert_eq!(fault(&spec, &reported, 65), "heartbeat_late: no report yet");
         assert_eq!(fault(&spec, &reported, 70), "heartbeat_missed: no report yet");
-        reported.take(&spec, Report::Start, None, 71 * MINUTE);
+        reported.take(&spec, Report::Start, None, ts(71 * MINUTE));
         assert_eq!(fault(&spec, &reported, 72), "heartbeat_missed: no report yet");
-        reported.take(&spec, Report::Success, None, 80 * MINUTE);
+        reported.take(&spec, Report::Success, None, ts(80 * MINUTE));
         assert_eq!(fault(&spec, &reported, 81), "");
         // The next one is due an hour after the start of the last.
         let missed = "heartbeat_missed: no report since 1970-01-01 01:20:00 UTC";
         assert_eq!(fault(&spec, &reported, 141), missed);
-        reported.take(&spec, Report::Start, None, 131 * MINUTE);
+        reported.take(&spec, Report::Start, None, ts(131 * MINUTE));
         assert_eq!(fault(&spec, &reported, 160), "");
         let long = "heartbeat_long: running since 1970-01-01 02:11:00 UTC";
         assert_eq!(fault(&spec, &reported, 161), long);
-        reported.take(&spec, Report::Failure, Some(3), 170 * MINUTE);
+        reported.take(&spec, Report::Failure, Some(3), ts(170 * MINUTE));
         assert_eq!(fault(&spec, &reported, 171), "heartbeat_failed: ended with exit code 3");
-        reported.take(&spec, Report::Log, None, 172 * MINUTE);
+        reported.take(&spec, Report::Log, None, ts(172 * MINUTE));
         assert_eq!(fault(&spec, &reported, 172), "heartbeat_failed: ended with exit code 3");
     }
 
@@ -323,9 +333,9 @@ mod tests {
     fn a_job_that_is_well_is_looked_at_when_it_would_be_late() {
         let spec = job(r#""grace": "10m""#);
         let mut reported = Reported::default();
-        assert_eq!(standing(&spec, &reported, 0).look_at, 70 * MINUTE);
-        reported.take(&spec, Report::Start, None, MINUTE);
-        assert_eq!(standing(&spec, &reported, MINUTE).look_at, 61 * MINUTE);
+        assert_eq!(standing(&spec, &reported, ts(0)).look_at, ts(70 * MINUTE));
+        reported.take(&spec, Report::Start, None, ts(MINUTE));
+        assert_eq!(standing(&spec, &reported, ts(MINUTE)).look_at, ts(61 * MINUTE));
     }
 
     #[test]
@@ -333,12 +343,12 @@ mod tests {
         let spec = job(r#""cron": "0 3 * * *", "time_zone": "Europe/Berlin""#);
         // 2026-03-28 03:00:10 in Berlin; a day later clocks go forward, and 3 o'clock comes an hour earlier.
         let ended = 1_774_663_210_000;
-        let reported = Reported { ended_at: Some(ended), ..Reported::default() };
-        let due = standing(&spec, &reported, ended).due_at;
+        let reported = Reported { ended_at: Some(ts(ended)), ..Reported::default() };
+        let due = standing(&spec, &reported, ts(ended)).due_at;
         assert_eq!(utc(due), "2026-03-29 01:00:00 UTC");
         // A report that is a few seconds early, because of a fast clock, still counts for its run.
-        let early = Reported { ended_at: Some(ended - 12_000), ..Reported::default() };
-        assert_eq!(standing(&spec, &early, ended).due_at, due);
+        let early = Reported { ended_at: Some(ts(ended - 12_000)), ..Reported::default() };
+        assert_eq!(standing(&spec, &early, ts(ended)).due_at, due);
         assert!(problems(&job(r#""cron": "@daily""#)).is_empty());
         for (options, field) in [
             (r#""cron": "0 25 * * *""#, "heartbeat.cron"),

@@ -1,6 +1,7 @@
 //! When a job is due.
 
 use super::{Crontab, Reported};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::probes::heartbeat::HeartbeatOptions;
@@ -9,7 +10,7 @@ use jiff::tz::TimeZone;
 use std::ops::Range;
 
 /// How much too early a job may report, ms, because the clock of its host is fast.
-const EARLY_MS: i64 = 30_000;
+const EARLY_MS: TimeDelta = TimeDelta::from_secs(30);
 
 /// Why a job would never be due.
 pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
@@ -18,11 +19,11 @@ pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
 }
 
 /// When the next report is due after the last one.
-pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> i64 {
+pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> Timestamp {
     let last = reported.ended_at.unwrap_or(reported.watched_since);
     let began = reported.started_at.filter(|began| Some(*began) <= reported.ended_at);
     let due_at = match crontab(&spec.heartbeat) {
-        Ok(Some(cron)) => next_run(&cron, began.unwrap_or(last), last).unwrap_or(i64::MAX),
+        Ok(Some(cron)) => next_run(&cron, began.unwrap_or(last), last).unwrap_or(Timestamp::MAX),
         // A crontab that cannot be read is refused when the monitor is saved.
         Ok(None) | Err(_) => began.unwrap_or(last).saturating_add(millis(spec.interval)).max(last),
     };
@@ -30,7 +31,7 @@ pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> i64 {
 }
 
 /// The run after one that `began` and `ended`. A run that began just before its time is that run.
-fn next_run(cron: &Crontab, began: i64, ended: i64) -> Option<i64> {
+fn next_run(cron: &Crontab, began: Timestamp, ended: Timestamp) -> Option<Timestamp> {
     let next = cron.next(ended)?;
     let Some(after) = cron.next(next).filter(|_| next - began <= EARLY_MS) else {
         return Some(next);
@@ -40,7 +41,7 @@ fn next_run(cron: &Crontab, began: i64, ended: i64) -> Option<i64> {
 }
 
 /// The time within which the next report comes, if the job works.
-pub(super) fn expected(spec: &MonitorSpec, reported: &Reported) -> Range<i64> {
+pub(super) fn expected(spec: &MonitorSpec, reported: &Reported) -> Range<Timestamp> {
     if let Some(began) = reported.running() {
         return began..began.saturating_add(millis(spec.heartbeat.max_run));
     }
@@ -50,8 +51,8 @@ pub(super) fn expected(spec: &MonitorSpec, reported: &Reported) -> Range<i64> {
     due.saturating_sub(early)..due.saturating_add(millis(spec.heartbeat.grace))
 }
 
-pub(super) fn millis(span: Span) -> i64 {
-    i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX)
+pub(super) fn millis(span: Span) -> TimeDelta {
+    TimeDelta::from_std(span.0)
 }
 
 fn crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldProblem> {
@@ -60,7 +61,7 @@ fn crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldProblem> 
     let zone = zone.map_err(|_| {
         FieldProblem::new("heartbeat.time_zone", "must be a time zone, such as Europe/Berlin")
     })?;
-    let cron = Crontab::parse(line, zone).filter(|cron| cron.next(0).is_some());
+    let cron = Crontab::parse(line, zone).filter(|cron| cron.next(Timestamp::UNIX_EPOCH).is_some());
     let rule = "must be five fields as in a crontab, such as 0 3 * * *, or a word such as @daily";
     cron.map(Some).ok_or_else(|| FieldProblem::new("heartbeat.cron", rule))
 }
@@ -68,6 +69,7 @@ fn crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldProblem> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ts;
 
     #[test]
     fn slow_run_does_not_count_for_the_next_one() {
@@ -82,8 +84,8 @@ mod tests {
         ] {
             let cron = Crontab::parse(line, TimeZone::UTC).expect("a line");
             assert_eq!(
-                next_run(&cron, began * 1_000, ended * 1_000),
-                Some(due * 1_000),
+                next_run(&cron, ts(began * 1_000), ts(ended * 1_000)),
+                Some(ts(due * 1_000)),
                 "{line} {began}"
             );
         }

@@ -17,9 +17,10 @@ mod votes;
 
 use crate::assignment::Slots;
 use crate::correlation::SlotReport;
+use crate::ids::RegionId;
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 pub use replay::{Replay, ReplayPolicy};
 pub use votes::{PastRegion, RegionAbility, Revocation};
@@ -52,7 +53,7 @@ pub struct History {
 /// Slots whose checks succeeded. The agent had no room for their results.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CountedSuccesses {
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub revision: i64,
     pub first_slot: i64,
     pub last_slot: i64,
@@ -64,33 +65,33 @@ pub struct Revision {
     pub number: i64,
     pub spec: MonitorSpec,
     /// It is valid from here until the next one.
-    pub created_at: i64,
+    pub created_at: Timestamp,
     /// It deleted the monitor.
     pub deleted: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place {
-    pub id: Uuid,
+    pub id: RegionId,
     pub name: String,
     /// `["*"]` includes only regions that have this.
-    pub first_agent_at: Option<i64>,
-    pub retired_at: Option<i64>,
+    pub first_agent_at: Option<Timestamp>,
+    pub retired_at: Option<Timestamp>,
     /// The newest time in which it was private.
     #[serde(default)]
-    pub private_from: Option<i64>,
+    pub private_from: Option<Timestamp>,
     #[serde(default)]
-    pub private_until: Option<i64>,
+    pub private_until: Option<Timestamp>,
 }
 
 impl Place {
-    fn is_private(&self, now: i64) -> bool {
+    fn is_private(&self, now: Timestamp) -> bool {
         self.private_from.is_some_and(|at| at <= now)
             && self.private_until.is_none_or(|at| at > now)
     }
 
     /// Whether it could have assignments at `now`.
-    fn is_known(&self, now: i64) -> bool {
+    fn is_known(&self, now: Timestamp) -> bool {
         self.first_agent_at.is_some_and(|at| at <= now) && self.retired_at.is_none_or(|at| at > now)
     }
 }
@@ -98,18 +99,18 @@ impl Place {
 /// An assignment of the monitor to an agent of a region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PastAssignment {
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
-    pub assigned_at: i64,
-    pub ended_at: Option<i64>,
-    pub predecessor_through: Option<i64>,
+    pub assigned_at: Timestamp,
+    pub ended_at: Option<Timestamp>,
+    pub predecessor_through: Option<Timestamp>,
 }
 
 impl PastAssignment {
-    fn holds(&self, now: i64) -> bool {
+    fn holds(&self, now: Timestamp) -> bool {
         self.assigned_at <= now && self.ended_at.is_none_or(|at| at > now)
     }
 }
@@ -118,8 +119,8 @@ impl PastAssignment {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Arrival {
     /// When it was stored. Reports of one transaction have the same time.
-    pub received_at: i64,
-    pub region_id: Uuid,
+    pub received_at: Timestamp,
+    pub region_id: RegionId,
     pub revision: i64,
     pub step: SlotReport,
     /// How far its agent had reported with the same batch.
@@ -131,7 +132,7 @@ pub struct Arrival {
 #[serde(rename_all = "snake_case")]
 pub enum Through {
     /// The batch said so.
-    Said(i64),
+    Said(Timestamp),
     /// The batch did not say.
     Unsaid,
     /// What the batch said is deleted. The agent had reported at least the batch's own slots.
@@ -143,28 +144,28 @@ pub enum Through {
 pub struct Mark {
     pub agent_id: String,
     /// When it said so.
-    pub received_at: i64,
-    pub through: i64,
+    pub received_at: Timestamp,
+    pub through: Timestamp,
 }
 
 /// An agent was distrusted for a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DistrustPeriod {
     pub agent_id: String,
-    pub from: i64,
-    pub until: Option<i64>,
+    pub from: Timestamp,
+    pub until: Option<Timestamp>,
 }
 
 impl DistrustPeriod {
     /// Whether it ended after `since` and by `now`.
-    fn ended(&self, since: i64, now: i64) -> bool {
+    fn ended(&self, since: Timestamp, now: Timestamp) -> bool {
         self.until.is_some_and(|until| since < until && until <= now)
     }
 }
 
 impl History {
     /// The valid specification at `now`. `None` before the first one and after the deletion.
-    pub fn in_force(&self, now: i64) -> Option<&Revision> {
+    pub fn in_force(&self, now: Timestamp) -> Option<&Revision> {
         let newest = self.revisions.iter().rfind(|revision| revision.created_at <= now);
         newest.filter(|revision| !revision.deleted)
     }
@@ -176,14 +177,14 @@ impl History {
     }
 
     /// When the monitor was first paused or deleted after the revision with this number.
-    pub fn paused_after(&self, number: i64) -> Option<i64> {
+    pub fn paused_after(&self, number: i64) -> Option<Timestamp> {
         let later = self.revisions.partition_point(|revision| revision.number <= number);
         let mut later = self.revisions[later..].iter();
         later.find(|one| one.deleted || !one.spec.enabled).map(|one| one.created_at)
     }
 
     /// Whether the agent that had the monitor in this region was distrusted at `now`.
-    pub fn is_region_distrusted(&self, region_id: Uuid, now: i64) -> bool {
+    pub fn is_region_distrusted(&self, region_id: RegionId, now: Timestamp) -> bool {
         !self.distrust_periods.is_empty()
             && self
                 .assignment(region_id, now)
@@ -191,19 +192,19 @@ impl History {
     }
 
     /// The regions that `["*"]` included at `now`.
-    fn known(&self, now: i64) -> impl Iterator<Item = &str> {
+    fn known(&self, now: Timestamp) -> impl Iterator<Item = &str> {
         let known = self.regions.iter().filter(move |it| it.is_known(now) && !it.is_private(now));
         known.map(|place| place.name.as_str())
     }
 
     /// The assignment in `region_id` at `now`.
-    fn assignment(&self, region_id: Uuid, now: i64) -> Option<&PastAssignment> {
+    fn assignment(&self, region_id: RegionId, now: Timestamp) -> Option<&PastAssignment> {
         self.assignments
             .iter()
             .rfind(|assignment| assignment.region_id == region_id && assignment.holds(now))
     }
 
-    fn is_distrusted(&self, agent_id: &str, now: i64) -> bool {
+    fn is_distrusted(&self, agent_id: &str, now: Timestamp) -> bool {
         self.distrust_periods.iter().any(|period| {
             period.agent_id == agent_id
                 && period.from <= now
@@ -212,8 +213,8 @@ impl History {
     }
 
     /// Every time at which something other than a report may change the verdict, in order.
-    pub fn turns(&self) -> Vec<i64> {
-        let mut turns: Vec<i64> = self.revisions.iter().map(|r| r.created_at).collect();
+    pub fn turns(&self) -> Vec<Timestamp> {
+        let mut turns: Vec<Timestamp> = self.revisions.iter().map(|r| r.created_at).collect();
         for assignment in &self.assignments {
             turns.extend([Some(assignment.assigned_at), assignment.ended_at].into_iter().flatten());
         }

@@ -7,10 +7,11 @@ use crate::correlation::{
 };
 use crate::evaluation::{count_for_rate, count_reports, vote};
 use crate::failure_rate::RecentChecks;
+use crate::ids::RegionId;
 use crate::incident::Ending;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Which policy decides.
 #[derive(Debug, Clone, Copy)]
@@ -26,21 +27,21 @@ pub enum ReplayPolicy<'a> {
 pub struct Replay<'a> {
     history: &'a History,
     asked: ReplayPolicy<'a>,
-    now: i64,
+    now: Timestamp,
     /// What is still to come, each in its order.
     arrivals: &'a [Arrival],
     marks: &'a [Mark],
-    turns: Vec<i64>,
+    turns: Vec<Timestamp>,
     /// How far each agent has reported.
-    through: BTreeMap<&'a str, i64>,
-    newest: BTreeMap<(Uuid, i64), Newest>,
-    rows: BTreeMap<Uuid, StateRow>,
+    through: BTreeMap<&'a str, Timestamp>,
+    newest: BTreeMap<(RegionId, i64), Newest>,
+    rows: BTreeMap<RegionId, StateRow>,
     recent: RecentChecks,
     seats: Vec<MonitorRegion>,
     /// The agent of each seat.
     holders: Vec<Option<&'a str>>,
     /// When a result becomes too old, which may change the verdict.
-    wakes_at: Option<i64>,
+    wakes_at: Option<Timestamp>,
     ending: Option<Ending>,
     /// Something happened that may change the verdict.
     eventful: bool,
@@ -57,7 +58,7 @@ impl<'a> Replay<'a> {
         Self {
             history,
             asked,
-            now: i64::MIN,
+            now: Timestamp::MIN,
             arrivals: &history.arrivals,
             marks: &history.marks,
             turns,
@@ -76,13 +77,13 @@ impl<'a> Replay<'a> {
     }
 
     /// The next moment at which something may change; `None`: nothing more happens.
-    pub fn next_moment(&self) -> Option<i64> {
+    pub fn next_moment(&self) -> Option<Timestamp> {
         let arrival = self.arrivals.first().map(|arrival| arrival.received_at);
         [arrival, self.turns.last().copied(), self.wakes_at].into_iter().flatten().min()
     }
 
     /// Moves to `now`, which must not be after [`Self::next_moment`].
-    pub fn go(&mut self, now: i64) {
+    pub fn go(&mut self, now: Timestamp) {
         let (before, since) = (self.in_force(), self.now);
         self.now = now;
         self.ending = None;
@@ -110,7 +111,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Moves through every moment until `now`.
-    pub fn go_through(&mut self, now: i64) {
+    pub fn go_through(&mut self, now: Timestamp) {
         while let Some(at) = self.next_moment().filter(|at| *at <= now) {
             self.go(at);
             self.changed_evaluation();
@@ -171,7 +172,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Resets the rows of agents that are trusted again. Their earlier results do not count.
-    fn doubt(&mut self, since: i64) {
+    fn doubt(&mut self, since: Timestamp) {
         let (history, now) = (self.history, self.now);
         for period in history.distrust_periods.iter().filter(|one| one.ended(since, now)) {
             for (region_id, row) in &mut self.rows {
@@ -304,7 +305,7 @@ impl<'a> Replay<'a> {
     }
 
     /// The first moment after now at which a result becomes too old.
-    fn next_wake(&self) -> Option<i64> {
+    fn next_wake(&self) -> Option<Timestamp> {
         let stale_after_ms = Thresholds::of(self.spec()?).stale_after_ms;
         let known = self.seats.iter().flat_map(|seat| {
             let held = seat.held.as_ref();
@@ -313,12 +314,14 @@ impl<'a> Replay<'a> {
             let observed = seat.row.as_ref().and_then(|row| row.observed_at);
             [through, before, observed]
         });
-        let ends = known.flatten().map(|at| at.saturating_add(stale_after_ms).saturating_add(1));
+        let ends = known
+            .flatten()
+            .map(|at| at.saturating_add(stale_after_ms).saturating_add(TimeDelta::MILLISECOND));
         ends.filter(|at| *at > self.now).min()
     }
 }
 
-fn raise<'a>(through: &mut BTreeMap<&'a str, i64>, agent_id: &'a str, to: i64) {
+fn raise<'a>(through: &mut BTreeMap<&'a str, Timestamp>, agent_id: &'a str, to: Timestamp) {
     let known = through.entry(agent_id).or_insert(to);
     *known = to.max(*known);
 }

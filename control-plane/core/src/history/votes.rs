@@ -3,26 +3,27 @@
 use super::{History, PastAssignment, Revision};
 use crate::assignment::seat_names;
 use crate::correlation::{Ability, NoVote, without_vote};
+use crate::ids::RegionId;
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 /// What the checks of one revision showed about a region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionAbility {
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub revision: i64,
     /// When its first check started that succeeded or failed.
-    pub able_at: Option<i64>,
+    pub able_at: Option<Timestamp>,
     pub has_refused: bool,
 }
 
 /// A time in which all agents of a region were revoked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revocation {
-    pub region_id: Uuid,
-    pub from: i64,
-    pub until: Option<i64>,
+    pub region_id: RegionId,
+    pub from: Timestamp,
+    pub until: Option<Timestamp>,
 }
 
 /// A region of a monitor at one time.
@@ -30,14 +31,14 @@ pub struct Revocation {
 pub struct PastRegion<'a> {
     pub name: String,
     /// `None`: no region of this name had an agent.
-    pub id: Option<Uuid>,
+    pub id: Option<RegionId>,
     pub assignment: Option<&'a PastAssignment>,
     pub no_vote: Option<NoVote>,
 }
 
 impl History {
     /// The regions that `spec` named at `now`, sorted by name.
-    pub fn regions_at(&self, spec: &MonitorSpec, now: i64) -> Vec<PastRegion<'_>> {
+    pub fn regions_at(&self, spec: &MonitorSpec, now: Timestamp) -> Vec<PastRegion<'_>> {
         let same_target = self.same_target(now);
         let named = spec.regions.iter().map(String::as_str);
         let regions = seat_names(named, self.known(now)).into_iter().map(|name| {
@@ -61,7 +62,7 @@ impl History {
                 assigned_at: region.assignment.map(|assignment| assignment.assigned_at),
                 is_revoked: self.revocations.iter().any(|one| {
                     Some(one.region_id) == region.id
-                        && (one.from..one.until.unwrap_or(i64::MAX)).contains(&now)
+                        && (one.from..one.until.unwrap_or(Timestamp::MAX)).contains(&now)
                 }),
             }
         };
@@ -73,7 +74,7 @@ impl History {
     }
 
     /// The numbers of the revisions up to `now` that have had the target of that time.
-    fn same_target(&self, now: i64) -> std::ops::RangeInclusive<i64> {
+    fn same_target(&self, now: Timestamp) -> std::ops::RangeInclusive<i64> {
         let past = || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
         let Some(newest) = past().next() else { return 0..=0 };
         let other = past().find(|one: &&Revision| !one.spec.has_target_of(&newest.spec));

@@ -1,18 +1,19 @@
 //! An incident is announced when nothing delays its alert any more. That depends on no channel.
 
 use super::Finding;
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// When an incident was last announced, and as what.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Announcement {
-    pub at: i64,
+    pub at: Timestamp,
     pub finding: Finding,
 }
 
 impl Announcement {
     /// `present` is what the incident is about now. It is an outage unless it has low priority.
-    pub fn new(is_low_priority: bool, present: Finding, at: i64) -> Self {
+    pub fn new(is_low_priority: bool, present: Finding, at: Timestamp) -> Self {
         let finding =
             if is_low_priority { present.min(Finding::Unconfirmed) } else { Finding::Down };
         Self { at, finding }

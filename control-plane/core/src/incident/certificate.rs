@@ -6,29 +6,30 @@
 use super::{Change, Closing, Condition, Details, Failure, Notify, Open, follow, severity};
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
 use crate::recovery::{Ending, FailedRegion, Proof};
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 use std::collections::{BTreeMap, BTreeSet};
 
-const DAY_MS: i64 = 86_400_000;
-const FIRST_WARNING_MS: i64 = 14 * DAY_MS;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const FIRST_WARNING_MS: TimeDelta = TimeDelta::from_days(14);
 /// Monitors are watched from this long before the expiry, ms. So all monitors of one certificate
 /// reach its first warning together.
-pub const WATCHED_MS: i64 = FIRST_WARNING_MS + DAY_MS;
+pub const WATCHED_MS: TimeDelta = FIRST_WARNING_MS.saturating_add(DAY_MS);
 
 /// A certificate that a check saw.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Certificate {
-    pub expires_at: i64,
+    pub expires_at: Timestamp,
     /// `None`: its agent is too old to report it.
-    pub lifetime_ms: Option<i64>,
+    pub lifetime_ms: Option<TimeDelta>,
 }
 
 /// The warnings that a monitor has had of one certificate.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Warned {
-    pub expires_at: i64,
+    pub expires_at: Timestamp,
     /// 0 to 2.
     pub count: i64,
 }
@@ -48,7 +49,7 @@ pub struct Input<'a> {
     pub open: Option<&'a Open>,
     /// Whether the monitor is down. A new warning then waits.
     pub is_down: bool,
-    pub group_wait_ms: i64,
+    pub group_wait_ms: TimeDelta,
 }
 
 /// The decision about one monitor.
@@ -61,7 +62,7 @@ pub struct Plan {
 
 impl Certificate {
     /// How many warnings are due at `now`.
-    fn warnings(self, now: i64) -> i64 {
+    fn warnings(self, now: Timestamp) -> i64 {
         let first = self.lifetime_ms.map_or(FIRST_WARNING_MS, |ms| FIRST_WARNING_MS.min(ms / 10));
         let left = self.expires_at - now;
         i64::from(left <= first) + i64::from(left <= first / 4)
@@ -75,7 +76,7 @@ pub fn applies(spec: &MonitorSpec) -> bool {
 }
 
 /// Plans at `now`.
-pub fn plan(input: &Input<'_>, now: i64) -> Plan {
+pub fn plan(input: &Input<'_>, now: Timestamp) -> Plan {
     let (condition, warned) = condition(input, now);
     // The count of warnings is stored with the monitor.
     let stage = Details { stage: input.warned.count, ..Details::default() };
@@ -83,7 +84,7 @@ pub fn plan(input: &Input<'_>, now: i64) -> Plan {
     Plan { change: follow(open.as_ref(), condition, now), warned }
 }
 
-fn condition(input: &Input<'_>, now: i64) -> (Condition, Option<Warned>) {
+fn condition(input: &Input<'_>, now: Timestamp) -> (Condition, Option<Warned>) {
     let Input { spec, warned, open, .. } = *input;
     let closing = |what: &str| Closing {
         severity: severity(Verdict::Degraded, Scope::Global, &spec.labels),
@@ -124,9 +125,9 @@ fn condition(input: &Input<'_>, now: i64) -> (Condition, Option<Warned>) {
     }
 }
 
-fn warning(input: &Input<'_>, certificate: Certificate, now: i64) -> Failure {
+fn warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -> Failure {
     let left = certificate.expires_at - now;
-    let when = match left > 0 {
+    let when = match left > TimeDelta::ZERO {
         true => format!("certificate expires in {}", elapsed(left)),
         false => "certificate has expired".to_owned(),
     };
@@ -153,7 +154,7 @@ fn views(
     input: &Input<'_>,
     expires: impl Fn(Certificate) -> bool,
     when: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Vec<RegionView> {
     let since = input.open.map_or(now, |open| open.started_at);
     let view = |(region, seen): (&String, &Option<Certificate>)| {

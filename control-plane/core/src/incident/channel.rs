@@ -3,16 +3,17 @@
 use super::{Closing, Condition, Details, Failure, Open};
 use crate::notification::clean;
 use crate::recovery::{Ending, Proof};
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
 /// The cause of such an incident.
 pub const CAUSE: &str = "channel_fails";
 /// How long a channel fails before it is reported, ms. Its receiver may only be restarting.
-pub const FAILS_MS: i64 = 300_000;
+pub const FAILS_MS: TimeDelta = TimeDelta::from_mins(5);
 
 /// `why` is the last error of its receiver.
-pub fn failing(name: &str, since: i64, why: &str, now: i64) -> Condition {
-    let (name, why, lasted) = (clean(name), clean(why), elapsed(now.saturating_sub(since)));
+pub fn failing(name: &str, since: Timestamp, why: &str, now: Timestamp) -> Condition {
+    let (name, why, lasted) = (clean(name), clean(why), elapsed(now.saturating_since(since)));
     let summary = format!("the channel {name} has accepted no notification for {lasted}: {why}");
     let reason = "other channels are notified, because this one fails";
     let details = Details { delivery_error: Some(why), ..Details::default() };
@@ -20,7 +21,12 @@ pub fn failing(name: &str, since: i64, why: &str, now: i64) -> Condition {
 }
 
 /// A channel that is not marked as failing any more. `accepted_at`: its newest delivery.
-pub fn cleared(open: &Open, name: &str, accepted_at: Option<i64>, now: i64) -> Condition {
+pub fn cleared(
+    open: &Open,
+    name: &str,
+    accepted_at: Option<Timestamp>,
+    now: Timestamp,
+) -> Condition {
     let Some(proof) = Proof::after(accepted_at, open.started_at, now) else {
         return unwatched(name, Ending::Changed);
     };

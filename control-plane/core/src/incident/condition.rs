@@ -4,6 +4,7 @@ use super::{Details, Intent};
 use crate::correlation::{RegionView, Scope, Verdict};
 use crate::recovery::{End, Ending, Proof};
 use crate::severity::Severity;
+use crate::time::{TimeDelta, Timestamp};
 
 /// The condition of a subject.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,7 +26,7 @@ pub struct Failure {
     pub cause: Option<String>,
     /// One sentence for people.
     pub summary: String,
-    pub since: i64,
+    pub since: Timestamp,
     /// An open incident takes `since` as its start too.
     pub moves_start: bool,
     pub regions: Vec<RegionView>,
@@ -38,7 +39,7 @@ pub struct Failure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Notify {
     /// One of low priority after this wait, if it begins or gets worse.
-    IfWorse { wait_ms: i64 },
+    IfWorse { wait_ms: TimeDelta },
     /// This one, with any change.
     With(Option<Intent>),
 }
@@ -57,7 +58,7 @@ pub struct Closing {
 
 impl Failure {
     /// A warning about something else than a target. People are notified at once.
-    pub fn warning(cause: &str, summary: String, since: i64, reason: &str) -> Self {
+    pub fn warning(cause: &str, summary: String, since: Timestamp, reason: &str) -> Self {
         Self {
             verdict: Verdict::Unknown,
             scope: Scope::Global,
@@ -68,7 +69,7 @@ impl Failure {
             moves_start: false,
             regions: Vec::new(),
             details: Details::default(),
-            notify: Notify::IfWorse { wait_ms: 0 },
+            notify: Notify::IfWorse { wait_ms: TimeDelta::ZERO },
             reasons: vec![reason.to_owned()],
         }
     }

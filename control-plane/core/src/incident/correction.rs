@@ -2,15 +2,16 @@
 
 use super::late::from_to;
 use super::{Delay, Details, Incident, sentence};
+use crate::time::{TimeDelta, Timestamp};
 
 /// A span that moves by less than this gets no event in the timeline, ms.
-const NOTABLE_MS: i64 = 1_000;
+const NOTABLE_MS: TimeDelta = TimeDelta::from_secs(1);
 
 /// An incident with the span of the record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CorrectedSpan {
-    pub started_at: i64,
-    pub recovered_at: Option<i64>,
+    pub started_at: Timestamp,
+    pub recovered_at: Option<Timestamp>,
     pub summary: String,
     pub details: Details,
     /// The sentence for the timeline, if the span moved noticeably.
@@ -21,7 +22,7 @@ pub struct CorrectedSpan {
 /// `is_all_up`: the record shows that every region has seen the recovery.
 pub fn corrected(
     incident: &Incident,
-    (started_at, recovered_at): (Option<i64>, Option<i64>),
+    (started_at, recovered_at): (Option<Timestamp>, Option<Timestamp>),
     is_all_up: bool,
     delay: Option<Delay>,
 ) -> Option<CorrectedSpan> {
@@ -41,7 +42,9 @@ pub fn corrected(
             summary = sentence::recovered(&incident.subject_name, lasted, words, details.delay);
         }
     }
-    let end_moved = recovered_at.zip(incident.ended_at()).map_or(0, |(new, old)| (new - old).abs());
+    let end_moved = recovered_at
+        .zip(incident.ended_at())
+        .map_or(TimeDelta::ZERO, |(new, old)| (new - old).abs());
     let event =
         (end_moved.max((started_at - incident.started_at).abs()) >= NOTABLE_MS).then(|| {
             format!("The checks show that the outage lasted {}", from_to(started_at, recovered_at))

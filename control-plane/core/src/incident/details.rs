@@ -1,11 +1,11 @@
 //! The facts of an incident that have no column of their own. Sentences are made from them.
 
 use super::Delay;
+use crate::ids::ChannelId;
 use crate::recovery::{EndFacts, FailedRegion};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Stored as JSON with the incident.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,7 +19,7 @@ pub struct Details {
     pub relapses: u32,
     /// The channels for which an objective's bad time is no news, because they know its outages.
     #[serde(skip_serializing_if = "is_default")]
-    pub spared: BTreeSet<Uuid>,
+    pub spared: BTreeSet<ChannelId>,
     /// What the summary names. Another set is a change.
     #[serde(skip_serializing_if = "is_default")]
     pub members: BTreeSet<String>,

@@ -3,6 +3,7 @@
 use super::{Closing, Condition, Failure, Open};
 use crate::capacity::NOTIFIED_DAYS;
 use crate::recovery::{Ending, Proof};
+use crate::time::Timestamp;
 
 /// The cause of such an incident.
 pub const CAUSE: &str = "disk_full_soon";
@@ -14,7 +15,7 @@ pub fn condition(
     open: Option<&Open>,
     days: Option<i64>,
     free_bytes: Option<i64>,
-    now: i64,
+    now: Timestamp,
 ) -> Condition {
     let Some(free) = free_bytes.map(|bytes| bytes / 1_000_000) else {
         let summary = "the disk of the database cannot be measured any more".to_owned();

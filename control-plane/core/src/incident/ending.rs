@@ -5,10 +5,11 @@ use super::severity::with_cause;
 use super::{Change, Closing, Condition, Details, Finding, Input, Open, follow, sentence};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
 use crate::recovery::{End, Ending, FailedRegion, Proof};
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A result that is older on arrival has waited on its agent, ms.
-const LATE_MS: i64 = 5_000;
+const LATE_MS: TimeDelta = TimeDelta::from_secs(5);
 
 impl Open {
     /// The regions that can show its recovery.
@@ -71,7 +72,7 @@ fn ending(input: &Input, open: &Open) -> Option<Ending> {
 }
 
 /// The end of an incident whose monitor has recovered.
-pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: i64) -> Condition {
+pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: Timestamp) -> Condition {
     let (evaluation, end) = (&input.evaluation, End::Recovered(proof));
     let (remains, unseen) = (sentence::remains(evaluation), open.unseen(evaluation));
     let why = match remains {
@@ -99,7 +100,7 @@ pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: i64) -> C
 }
 
 /// When the failure of an incident that resolves at `now` ended.
-pub fn recovered_at(input: &Input, now: i64) -> i64 {
+pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
     let Some(open) = &input.open else { return now };
     // After flapping, the target is up since its resolution was first delayed.
     let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
@@ -109,19 +110,21 @@ pub fn recovered_at(input: &Input, now: i64) -> i64 {
     let recovered = last_region.or(input.evaluation.since);
     let seen = over_before(open, &input.evaluation).or(settled).or(recovered);
     let since = input.recovered_at.or(seen.filter(|_| is_seen));
-    since.filter(|since| (open.started_at + 1..=now).contains(since)).unwrap_or(now)
+    since
+        .filter(|since| (open.started_at + TimeDelta::MILLISECOND..=now).contains(since))
+        .unwrap_or(now)
 }
 
 /// When a failure below the quorum ended, if that was long before its incident opened. After an
 /// absence, each region delivers its old results in turn. That is no flapping.
-pub(super) fn over_before(open: &Open, evaluation: &Evaluation) -> Option<i64> {
+pub(super) fn over_before(open: &Open, evaluation: &Evaluation) -> Option<Timestamp> {
     let is_quiet = !open.is_alerting() && !open.flaps && open.widest_down.is_none();
     let ended_at = last_recovery(open, evaluation);
-    ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - at > LATE_MS)
+    ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - *at > LATE_MS)
 }
 
 /// When the last of the regions recovered that failed or were slow.
-fn last_recovery(open: &Open, evaluation: &Evaluation) -> Option<i64> {
+fn last_recovery(open: &Open, evaluation: &Evaluation) -> Option<Timestamp> {
     let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
     let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
     recovered.filter_map(|region| region.since).max()
@@ -133,7 +136,7 @@ pub fn end(
     labels: &BTreeMap<String, String>,
     open: &Open,
     ending: Ending,
-    now: i64,
+    now: Timestamp,
 ) -> Option<Change> {
     let (end, words) = (End::Unrecovered(ending), sentence::stopped(name, ending));
     resolve(open, labels, (end, None), words, now)
@@ -145,7 +148,7 @@ pub(super) fn resolve(
     labels: &BTreeMap<String, String>,
     (end, details): (End, Option<Details>),
     words: (String, &str),
-    now: i64,
+    now: Timestamp,
 ) -> Option<Change> {
     let closing = Closing { details: details.map(Box::new), ..closing(open, labels, words) };
     follow(Some(open), Condition::Over(end, closing), now)

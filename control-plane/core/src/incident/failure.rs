@@ -8,10 +8,11 @@ use super::{
 };
 use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
 use crate::notification::NoticeKind;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
 /// The failure of a monitor that gets a new incident.
-pub(super) fn opened(input: &Input, finding: Finding, now: i64) -> Failure {
+pub(super) fn opened(input: &Input, finding: Finding, now: Timestamp) -> Failure {
     let evaluation = &input.evaluation;
     let quiet = finding != Finding::Down;
     let due_at = now + input.group_wait_ms;
@@ -27,7 +28,7 @@ pub(super) fn opened(input: &Input, finding: Finding, now: i64) -> Failure {
 }
 
 /// The failure of a monitor with an open incident.
-pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: i64) -> Failure {
+pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: Timestamp) -> Failure {
     let evaluation = &input.evaluation;
     let returns = returns(open, evaluation);
     // A region that only lost its data does not fail.
@@ -69,7 +70,9 @@ pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: i64) ->
     let mut failure = failure((input, Some(open)), finding, since, intent, why_silent);
     let is_relapse = intent.is_some() && (returns || is_total || is_new_rate);
     failure.details.relapses = open.details.relapses + u32::from(is_relapse);
-    if let Some(before) = began.map(|began| began - open.started_at).filter(|before| *before > 0) {
+    if let Some(before) =
+        began.map(|began| began - open.started_at).filter(|before| *before > TimeDelta::ZERO)
+    {
         let before = elapsed(before);
         failure.reasons.push(format!("before that, it failed below its quorum for {before}"));
     }
@@ -84,7 +87,7 @@ pub(super) fn returns(open: &Open, evaluation: &Evaluation) -> bool {
 fn failure(
     (input, open): (&Input, Option<&Open>),
     finding: Finding,
-    since: i64,
+    since: Timestamp,
     intent: Option<Intent>,
     why_silent: &str,
 ) -> Failure {

@@ -4,16 +4,17 @@ use crate::correlation::{
     Evaluation, RegionState, RegionView, Scope, TOKEN_SERVER, TOO_FEW_REGIONS, Verdict,
 };
 use crate::recovery::FailedRegion;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use std::collections::BTreeMap;
 
 /// How long regions without data may keep a failing monitor from its quorum before people are
 /// notified, ms.
-pub const UNCONFIRMED_AFTER_MS: i64 = 120_000;
+pub const UNCONFIRMED_AFTER_MS: TimeDelta = TimeDelta::from_mins(2);
 /// How long a monitor may have no data before people are notified, ms.
-pub const NO_DATA_AFTER_MS: i64 = 300_000;
+pub const NO_DATA_AFTER_MS: TimeDelta = TimeDelta::from_mins(5);
 /// The same if its token server fails, ms. Then the other clients of that server fail too.
-const NO_TOKEN_AFTER_MS: i64 = 15_000;
+const NO_TOKEN_AFTER_MS: TimeDelta = TimeDelta::from_secs(15);
 
 /// What a monitor's incident is about, the least severe first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,8 +45,8 @@ impl Finding {
     /// although results were due.
     pub(super) fn of(
         evaluation: &Evaluation,
-        unknown_since: Option<i64>,
-        now: i64,
+        unknown_since: Option<Timestamp>,
+        now: Timestamp,
     ) -> Option<Self> {
         let lasts = |ms| unknown_since.is_some_and(|since| now - since >= ms);
         match (evaluation.verdict, evaluation.down) {

@@ -13,6 +13,7 @@
 //! Turns below the quorum, and turns whose notification was suppressed, are counted apart from the
 //! others.
 
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Flap;
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +23,7 @@ pub const TURNS: usize = 32;
 /// An opening, a resolution or a return to the quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Turn {
-    pub at: i64,
+    pub at: Timestamp,
     /// The quorum was reached: people were notified, or were to be.
     #[serde(rename = "loud")]
     pub is_outage: bool,
@@ -33,13 +34,13 @@ pub struct Turn {
 pub struct Rule {
     /// 0 disables the detection.
     pub changes: u32,
-    pub within_ms: i64,
-    pub settle_ms: i64,
+    pub within_ms: TimeDelta,
+    pub settle_ms: TimeDelta,
 }
 
 impl Rule {
     pub fn of(flap: &Flap) -> Self {
-        let ms = |span: std::time::Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
+        let ms = TimeDelta::from_std;
         Self { changes: flap.changes, within_ms: ms(flap.within.0), settle_ms: ms(flap.settle.0) }
     }
 
@@ -51,14 +52,15 @@ impl Rule {
     /// How many of `turns` count towards `next`.
     pub fn counted(self, turns: &[Turn], next: Turn) -> usize {
         let counts = |turn: &&Turn| {
-            turn.is_outage == next.is_outage && (0..=self.within_ms).contains(&(next.at - turn.at))
+            turn.is_outage == next.is_outage
+                && (TimeDelta::ZERO..=self.within_ms).contains(&(next.at - turn.at))
         };
         turns.iter().filter(counts).count()
     }
 }
 
 /// Clears `is_outage` in the turns from `since` on, because nobody was notified of them.
-pub fn unheard(turns: &[Turn], since: i64) -> Vec<Turn> {
+pub fn unheard(turns: &[Turn], since: Timestamp) -> Vec<Turn> {
     let heard = |turn: &Turn| Turn { is_outage: turn.is_outage && turn.at < since, ..*turn };
     turns.iter().map(heard).collect()
 }
@@ -72,39 +74,42 @@ pub fn turned(turns: &[Turn], next: Turn) -> Vec<Turn> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::{ms, ts};
 
-    fn turns(at: &[i64]) -> Vec<Turn> {
+    fn turns(at: &[Timestamp]) -> Vec<Turn> {
         at.iter().map(|at| Turn { at: *at, is_outage: true }).collect()
     }
 
     #[test]
     fn the_fourth_turn_within_the_window_is_flapping() {
-        let rule = Rule { changes: 4, within_ms: 1_000, settle_ms: 0 };
-        let flaps = |at: &[i64], now| rule.flaps(&turns(at), Turn { at: now, is_outage: true });
-        assert!(!flaps(&[100, 200], 300));
-        assert!(flaps(&[100, 200, 300], 400));
-        assert!(flaps(&[100, 200, 300], 1_100));
-        assert!(!flaps(&[100, 200, 300], 1_101));
+        let rule = Rule { changes: 4, within_ms: ms(1_000), settle_ms: ms(0) };
+        let flaps =
+            |at: &[Timestamp], now| rule.flaps(&turns(at), Turn { at: now, is_outage: true });
+        assert!(!flaps(&[ts(100), ts(200)], ts(300)));
+        assert!(flaps(&[ts(100), ts(200), ts(300)], ts(400)));
+        assert!(flaps(&[ts(100), ts(200), ts(300)], ts(1_100)));
+        assert!(!flaps(&[ts(100), ts(200), ts(300)], ts(1_101)));
         let never = Rule { changes: 0, ..rule };
-        assert!(!never.flaps(&turns(&[1; 30]), Turn { at: 2, is_outage: true }));
+        assert!(!never.flaps(&turns(&[ts(1); 30]), Turn { at: ts(2), is_outage: true }));
     }
 
     #[test]
     fn what_nobody_was_paged_for_makes_no_page_flap() {
-        let rule = Rule { changes: 4, within_ms: 1_000, settle_ms: 0 };
-        let mut turns = turns(&[100, 200, 300]);
+        let rule = Rule { changes: 4, within_ms: ms(1_000), settle_ms: ms(0) };
+        let mut turns = turns(&[ts(100), ts(200), ts(300)]);
         turns[0].is_outage = false;
-        assert!(!rule.flaps(&turns, Turn { at: 400, is_outage: true }));
+        assert!(!rule.flaps(&turns, Turn { at: ts(400), is_outage: true }));
         assert!(
-            !rule.flaps(&turns, Turn { at: 400, is_outage: false }),
+            !rule.flaps(&turns, Turn { at: ts(400), is_outage: false }),
             "a warning, then an outage"
         );
-        assert!(rule.flaps(&unheard(&turns, 0), Turn { at: 400, is_outage: false }));
+        assert!(rule.flaps(&unheard(&turns, ts(0)), Turn { at: ts(400), is_outage: false }));
     }
 
     #[test]
     fn only_the_newest_turns_are_remembered() {
-        let all = (0..100).fold(Vec::new(), |all, at| turned(&all, Turn { at, is_outage: true }));
-        assert_eq!(all, turns(&(68..100).collect::<Vec<i64>>()));
+        let all =
+            (0..100).fold(Vec::new(), |all, at| turned(&all, Turn { at: ts(at), is_outage: true }));
+        assert_eq!(all, turns(&(68..100).map(ts).collect::<Vec<_>>()));
     }
 }

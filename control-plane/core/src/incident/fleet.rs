@@ -10,11 +10,12 @@
 
 use super::{Closing, Condition, Failure, Intent, Notify, Open};
 use crate::correlation::{RegionState, RegionView, SILENT, Scope};
+use crate::ids::RegionId;
 use crate::liveness::{Input, SilentRegion};
 use crate::notification::NoticeKind;
 use crate::recovery::{Ending, Proof};
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
-use uuid::Uuid;
 
 /// The cause of the incident of a quarantined agent.
 const QUARANTINED: &str = "quarantined";
@@ -28,8 +29,8 @@ pub fn is_absence(cause: Option<&str>) -> bool {
 pub fn region_offline(
     name: &str,
     region: &SilentRegion,
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Condition {
     let (since, quiet_for) = (region.last_heard_at, elapsed(now - region.last_heard_at));
     let agents = match region.agents {
@@ -51,7 +52,7 @@ pub fn region_offline(
 }
 
 /// A region that has been offline for minutes.
-pub fn region_long_offline(name: &str, open: &Open, now: i64) -> Condition {
+pub fn region_long_offline(name: &str, open: &Open, now: Timestamp) -> Condition {
     let summary =
         format!("region {name} has had no agent online for {}", elapsed(now - open.started_at));
     // For the default channels, it begins now.
@@ -61,7 +62,12 @@ pub fn region_long_offline(name: &str, open: &Open, now: i64) -> Condition {
 }
 
 /// An agent that has been offline for minutes while others of its region are online.
-pub fn agent_offline(name: &str, region: &str, last_heard_at: i64, now: i64) -> Condition {
+pub fn agent_offline(
+    name: &str,
+    region: &str,
+    last_heard_at: Timestamp,
+    now: Timestamp,
+) -> Condition {
     let quiet_for = elapsed(now - last_heard_at);
     let summary = format!(
         "agent {name} of region {region} has been offline for {quiet_for}; others of the region do \
@@ -71,7 +77,7 @@ pub fn agent_offline(name: &str, region: &str, last_heard_at: i64, now: i64) -> 
 }
 
 /// An agent that the control plane has quarantined.
-pub fn agent_quarantined(name: &str, region: &str, now: i64) -> Condition {
+pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition {
     let summary = format!(
         "agent {name} of region {region} is quarantined, and its results are refused. Usually two \
          hosts have its key. Revoke it, and enrol each host with an empty data folder"
@@ -82,7 +88,12 @@ pub fn agent_quarantined(name: &str, region: &str, now: i64) -> Condition {
 }
 
 /// An agent that does not count as offline any more.
-pub fn agent_back(fleet: &Input, (id, name): (&str, &str), open: &Open, now: i64) -> Condition {
+pub fn agent_back(
+    fleet: &Input,
+    (id, name): (&str, &str),
+    open: &Open,
+    now: Timestamp,
+) -> Condition {
     let after = elapsed(now - open.started_at);
     let Some(agent) = fleet.agents.iter().find(|agent| agent.id == id) else {
         let summary = format!("agent {name} was offline for {after}, and was then removed");
@@ -97,7 +108,12 @@ pub fn agent_back(fleet: &Input, (id, name): (&str, &str), open: &Open, now: i64
 }
 
 /// A region that does not count as offline any more.
-pub fn region_back(fleet: &Input, (id, name): (Uuid, &str), open: &Open, now: i64) -> Condition {
+pub fn region_back(
+    fleet: &Input,
+    (id, name): (RegionId, &str),
+    open: &Open,
+    now: Timestamp,
+) -> Condition {
     let after = elapsed(now - open.started_at);
     let closing =
         |summary, why| Closing { regions: Some(Vec::new()), ..Closing::new(summary, why) };
@@ -112,17 +128,17 @@ pub fn region_back(fleet: &Input, (id, name): (Uuid, &str), open: &Open, now: i6
 }
 
 /// The incident began with the last heartbeat, so only a later one counts.
-fn heard(last_heartbeat_at: Option<i64>, open: &Open, now: i64) -> Option<Proof> {
-    Proof::after(last_heartbeat_at, open.started_at + 1, now)
+fn heard(last_heartbeat_at: Option<Timestamp>, open: &Open, now: Timestamp) -> Option<Proof> {
+    Proof::after(last_heartbeat_at, open.started_at + TimeDelta::MILLISECOND, now)
 }
 
-fn offline(summary: String, region: &str, since: i64) -> Failure {
+fn offline(summary: String, region: &str, since: Timestamp) -> Failure {
     let reason = "it has been offline for five minutes";
     let regions = vec![without_data(region, since)];
     Failure { regions, ..Failure::warning(SILENT, summary, since, reason) }
 }
 
-fn without_data(region: &str, since: i64) -> RegionView {
+fn without_data(region: &str, since: Timestamp) -> RegionView {
     RegionView {
         region: region.to_owned(),
         region_id: None,

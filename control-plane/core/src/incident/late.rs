@@ -5,6 +5,7 @@ use super::sentence::{self, FOUND_LATE};
 use super::{Change, Details, Input, Open, OutagePhase, flap, plan};
 use crate::correlation::Evaluation;
 use crate::recovery::{End, Ending};
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
@@ -39,7 +40,7 @@ impl Delay {
 #[derive(Debug, Clone)]
 pub struct FoundOutage<'a> {
     pub spec: &'a MonitorSpec,
-    pub span: Range<i64>,
+    pub span: Range<Timestamp>,
     pub worst: &'a Evaluation,
     /// `None`: its results were in time, and it was too short for the live verdict.
     pub delay: Option<Delay>,
@@ -50,9 +51,9 @@ pub struct FoundOutage<'a> {
 pub fn opened_late(
     spec: &MonitorSpec,
     worst: &Evaluation,
-    started_at: i64,
-    group_wait_ms: i64,
-    now: i64,
+    started_at: Timestamp,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Option<(Input, Change)> {
     let input =
         Input { flap: flap::Rule::default(), ..Input::new(spec, worst.clone(), group_wait_ms) };
@@ -65,8 +66,8 @@ pub fn opened_late(
 pub fn ended_late(
     spec: &MonitorSpec,
     open: &Open,
-    (up, end): (&Range<i64>, End),
-    now: i64,
+    (up, end): (&Range<Timestamp>, End),
+    now: Timestamp,
 ) -> Option<Change> {
     let again = format!(". It failed again at {}, which is a new incident", utc(up.end));
     let (summary, details) = words(spec, open, (up.start, end), (&again, None));
@@ -77,8 +78,8 @@ pub fn ended_late(
 /// The opening and the end of an outage's incident. People get one notification for both.
 pub fn found_late(
     outage: &FoundOutage<'_>,
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Option<(Input, Change, Change)> {
     let &FoundOutage { spec, ref span, worst, delay, end } = outage;
     let (input, mut opened) = opened_late(spec, worst, span.start, group_wait_ms, now)?;
@@ -103,7 +104,7 @@ pub fn found_late(
 fn words(
     spec: &MonitorSpec,
     open: &Open,
-    (ended_at, end): (i64, End),
+    (ended_at, end): (Timestamp, End),
     (more, delay): (&str, Option<Delay>),
 ) -> (String, Details) {
     let (name, lasted) = (&spec.name, ended_at - open.started_at);
@@ -121,7 +122,7 @@ fn words(
     (format!("{name} {what} while it was down, after {after}{was}{more}{late}"), details)
 }
 
-pub(super) fn from_to(start: i64, end: Option<i64>) -> String {
+pub(super) fn from_to(start: Timestamp, end: Option<Timestamp>) -> String {
     match end {
         Some(end) => format!("from {} to {}", utc(start), utc(end)),
         None => format!("from {} on", utc(start)),

@@ -1,13 +1,13 @@
 //! The subject of an incident about unusual latency (`crate::differences::incident`).
 
+use crate::ids::RegionId;
 use crate::notification::Labels;
 use url::form_urlencoded;
-use uuid::Uuid;
 
 /// The monitors with some labels, in one region or in all.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LatencySubject {
-    pub region_id: Option<Uuid>,
+    pub region_id: Option<RegionId>,
     pub labels: Labels,
 }
 

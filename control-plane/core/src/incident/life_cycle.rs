@@ -6,10 +6,11 @@ use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
 use crate::notification::NoticeKind;
 use crate::recovery::{End, Ending};
 use crate::severity::Severity;
+use crate::time::{TimeDelta, Timestamp};
 use std::cmp::Ordering;
 
 /// The shortest time between two changes of nothing but the cause, ms.
-const REWORD_AFTER_MS: i64 = 60_000;
+const REWORD_AFTER_MS: TimeDelta = TimeDelta::from_mins(1);
 /// An incident shows the share of a failure rate again when it has grown by this many points.
 const GROWN_PERCENT: u32 = 10;
 
@@ -23,7 +24,7 @@ pub struct Change {
     /// One sentence for people.
     pub summary: String,
     /// When the quorum was reached. Below the quorum, when the first region failed.
-    pub started_at: i64,
+    pub started_at: Timestamp,
     pub regions: Vec<RegionView>,
     pub intent: Option<Intent>,
     /// Why this was decided.
@@ -55,7 +56,7 @@ impl Change {
 }
 
 /// Compares the condition of a subject with its open incident.
-pub fn follow(open: Option<&Open>, condition: Condition, now: i64) -> Option<Change> {
+pub fn follow(open: Option<&Open>, condition: Condition, now: Timestamp) -> Option<Change> {
     match (open, condition) {
         (None, Condition::Failing(failure)) => {
             Some(failing((EventKind::Opened, false), *failure, now))
@@ -82,7 +83,7 @@ pub fn follow(open: Option<&Open>, condition: Condition, now: i64) -> Option<Cha
     }
 }
 
-fn step(open: &Open, failure: &Failure, now: i64) -> Option<EventKind> {
+fn step(open: &Open, failure: &Failure, now: Timestamp) -> Option<EventKind> {
     let rank = |verdict, scope, it: &Details| (Finding::stored(verdict, scope), scope, it.stage);
     let before = rank(open.verdict, open.scope, &open.details);
     match rank(failure.verdict, failure.scope, &failure.details).cmp(&before) {
@@ -94,7 +95,7 @@ fn step(open: &Open, failure: &Failure, now: i64) -> Option<EventKind> {
 
 /// Whether the cause or what fails has changed. A region that only loses its data, or has data
 /// again, is no change.
-fn differs(open: &Open, failure: &Failure, now: i64) -> bool {
+fn differs(open: &Open, failure: &Failure, now: Timestamp) -> bool {
     let shares = open.details.percent.zip(failure.details.percent);
     let has_grown = shares.is_some_and(|(before, now)| now >= before + GROWN_PERCENT);
     ((has_grown || open.cause != failure.cause) && now - open.changed_at >= REWORD_AFTER_MS)
@@ -106,7 +107,7 @@ fn differs(open: &Open, failure: &Failure, now: i64) -> bool {
 }
 
 /// `spares_fewer`: it concerns a channel that it did not concern before.
-fn failing((kind, spares_fewer): (EventKind, bool), failure: Failure, now: i64) -> Change {
+fn failing((kind, spares_fewer): (EventKind, bool), failure: Failure, now: Timestamp) -> Change {
     let Failure { verdict, scope, severity, cause, summary, regions, details, reasons, .. } =
         failure;
     let after = |kind, ms| Some(Intent { kind, due_at: now.saturating_add(ms), quiet: true });
@@ -149,7 +150,7 @@ fn closed(kind: EventKind, open: &Open, closing: Closing) -> Change {
 }
 
 /// Every end asks for a comparison, because a channel may hold an alert.
-fn end_intent(open: &Open, end: End, now: i64) -> Intent {
+fn end_intent(open: &Open, end: End, now: Timestamp) -> Intent {
     // What only distrusted agents saw is withdrawn together with its waiting announcement.
     let is_withdrawn = end == End::Unrecovered(Ending::Distrusted);
     let is_outage = open.is_announced() || (open.phase != OutagePhase::None && !is_withdrawn);

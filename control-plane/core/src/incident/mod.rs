@@ -51,6 +51,7 @@ mod stored;
 
 use crate::correlation::Evaluation;
 use crate::notification::NoticeKind;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
@@ -135,7 +136,7 @@ pub struct Input {
     pub open: Option<Open>,
     pub evaluation: Evaluation,
     /// How long the opening notification waits for related incidents, ms.
-    pub group_wait_ms: i64,
+    pub group_wait_ms: TimeDelta,
     /// The monitor's labels. `severity` limits the severity of the incident.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
@@ -148,22 +149,22 @@ pub struct Input {
     /// The monitor flaps, so its incident does not resolve before this time.
     #[serde(default)]
     #[serde(rename = "hold_until")]
-    pub settle_until: Option<i64>,
+    pub settle_until: Option<Timestamp>,
     /// Who asks to end that wait. It ends only if the monitor has recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait_ended_by: Option<String>,
     /// Since when the verdict is unknown although results were due.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unknown_since: Option<i64>,
+    pub unknown_since: Option<Timestamp>,
     /// When the outage ended, if the incident had one and it is over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recovered_at: Option<i64>,
+    pub recovered_at: Option<Timestamp>,
     /// The monitor's [`recheck_ms`]. Older evidence does not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recheck_ms: Option<i64>,
+    pub recheck_ms: Option<TimeDelta>,
     /// The monitor's `notify_after`, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub notify_after_ms: Option<i64>,
+    pub notify_after_ms: Option<TimeDelta>,
     /// The monitor's `failure_rate` is `false`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rate_off: bool,
@@ -177,7 +178,7 @@ pub struct Input {
 
 impl Input {
     /// The input for a monitor without an incident and without a past.
-    pub fn new(spec: &MonitorSpec, evaluation: Evaluation, group_wait_ms: i64) -> Self {
+    pub fn new(spec: &MonitorSpec, evaluation: Evaluation, group_wait_ms: TimeDelta) -> Self {
         let policy = &spec.policy;
         let rate_percent = policy.failure_rate.0.map(|shares| u32::from(shares.degraded.0));
         Self {
@@ -193,7 +194,8 @@ impl Input {
             unknown_since: None,
             recovered_at: None,
             recheck_ms: Some(recheck_ms(spec)),
-            notify_after_ms: Some(policy.notify_after_ms()).filter(|ms| *ms > 0),
+            notify_after_ms: Some(TimeDelta::from_millis(policy.notify_after_ms()))
+                .filter(|ms| ms.is_positive()),
             is_rate_off: rate_percent.is_none(),
             rule: Some(FailureRule { quorum: policy.quorum, rate_percent }),
             revoked: BTreeSet::new(),
@@ -206,7 +208,7 @@ impl Input {
 pub struct Plan {
     pub change: Option<Change>,
     /// The new [`Input::settle_until`]. The monitor must be evaluated again then.
-    pub settle_until: Option<i64>,
+    pub settle_until: Option<Timestamp>,
     /// The new [`Input::turns`].
     pub turns: Vec<flap::Turn>,
 }
@@ -215,7 +217,7 @@ pub struct Plan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Intent {
     pub kind: NoticeKind,
-    pub due_at: i64,
+    pub due_at: Timestamp,
     /// Low priority: the incident is not down by its quorum.
     #[serde(default)]
     pub quiet: bool,

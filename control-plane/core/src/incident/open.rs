@@ -2,6 +2,7 @@
 
 use super::{Change, Details, OutagePhase};
 use crate::correlation::{RegionView, Scope, Verdict};
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// An open incident, as far as the planner needs it.
@@ -11,12 +12,12 @@ pub struct Open {
     pub scope: Scope,
     pub cause: Option<String>,
     pub regions: Vec<RegionView>,
-    pub started_at: i64,
+    pub started_at: Timestamp,
     /// The time of its first event.
     #[serde(default)]
-    pub opened_at: i64,
+    pub opened_at: Timestamp,
     /// The time of its newest event.
-    pub changed_at: i64,
+    pub changed_at: Timestamp,
     #[serde(flatten)]
     pub phase: OutagePhase,
     /// Its resolution was delayed before, because it flaps.
@@ -36,7 +37,12 @@ pub struct Open {
 
 impl Open {
     /// An incident that has just opened.
-    pub fn new(verdict: Verdict, scope: Scope, started_at: i64, opened_at: i64) -> Self {
+    pub fn new(
+        verdict: Verdict,
+        scope: Scope,
+        started_at: Timestamp,
+        opened_at: Timestamp,
+    ) -> Self {
         Self {
             verdict,
             scope,
@@ -55,7 +61,7 @@ impl Open {
     }
 
     /// The incident as it is stored after `change`, which opens or alters it at `now`.
-    pub fn after(before: Option<&Self>, change: &Change, now: i64) -> Self {
+    pub fn after(before: Option<&Self>, change: &Change, now: Timestamp) -> Self {
         let Change { verdict, scope, started_at, .. } = *change;
         let before = before.cloned().unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
         let phase = if change.opens_outage() { OutagePhase::Due } else { OutagePhase::None };

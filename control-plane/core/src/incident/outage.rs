@@ -5,14 +5,14 @@
 
 use super::{Finding, Input, Open};
 use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict};
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
-use std::time::Duration;
 
 /// How long a result takes from an agent to a verdict, without the check itself, ms.
-const ARRIVAL_MS: i64 = 2_000;
+const ARRIVAL_MS: TimeDelta = TimeDelta::from_secs(2);
 /// A region that failed this long before an outage is not expected to recover with it, ms.
-const UNRELATED_MS: i64 = 600_000;
+const UNRELATED_MS: TimeDelta = TimeDelta::from_mins(10);
 
 /// The place of an incident among those of its subject. Each has at most one open incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,8 +47,8 @@ impl Open {
 }
 
 /// How long every region takes for enough checks to be up again, ms.
-pub fn recheck_ms(spec: &MonitorSpec) -> i64 {
-    let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
+pub fn recheck_ms(spec: &MonitorSpec) -> TimeDelta {
+    let ms = TimeDelta::from_std;
     let checks = i64::from(spec.policy.recover_after.max(1));
     ms(spec.interval.0).saturating_mul(checks) + ms(spec.timeout().0) + ARRIVAL_MS
 }
@@ -60,7 +60,7 @@ pub(super) fn begins_beside(open: &Open, finding: Finding) -> bool {
 
 /// Whether an outage is over although something still fails. Regions that may only be the last ones
 /// to recover get the time for that.
-pub(super) fn has_ended(input: &Input, open: &Open, now: i64) -> bool {
+pub(super) fn has_ended(input: &Input, open: &Open, now: Timestamp) -> bool {
     let evaluation = &input.evaluation;
     let Some(recheck_ms) = input.recheck_ms else { return false };
     if !open.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
@@ -76,7 +76,7 @@ pub(super) fn has_ended(input: &Input, open: &Open, now: i64) -> bool {
         |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - lead);
     let narrowed_at = (open.verdict != Verdict::Down).then_some(open.changed_at);
     // The results of a region may be late. It must have seen a failure since the others recovered.
-    let fails_on = |at: i64| now - at >= recheck_ms && evaluation.failed_at > Some(at);
+    let fails_on = |at: Timestamp| now - at >= recheck_ms && evaluation.failed_at > Some(at);
     open.widest_down.is_none()
         || input.settle_until.is_some()
         || evaluation.of(RegionState::Down).all(failed_before)

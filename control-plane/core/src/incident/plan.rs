@@ -10,13 +10,14 @@ use super::{
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::recovery::Proof;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
 /// How long after the end of an incident a failure can still belong to it, ms.
-const ECHO_MS: i64 = 5_000;
+const ECHO_MS: TimeDelta = TimeDelta::from_secs(5);
 
 /// Plans the change of the incident at `now`.
-pub fn plan(input: &Input, now: i64) -> Plan {
+pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let evaluation = &input.evaluation;
     let is_slow = slow::is_incident(input.open.as_ref(), evaluation);
     let finding =
@@ -38,9 +39,12 @@ pub fn plan(input: &Input, now: i64) -> Plan {
 
 /// Whether the newest failed check began before the last incident ended. A check that hangs ends
 /// after later ones, and belongs to that incident.
-fn is_echo(input: &Input, now: i64) -> bool {
-    let ended_at =
-        input.turns.last().map(|turn| turn.at).filter(|at| (1..ECHO_MS).contains(&(now - at)));
+fn is_echo(input: &Input, now: Timestamp) -> bool {
+    let ended_at = input
+        .turns
+        .last()
+        .map(|turn| turn.at)
+        .filter(|at| (TimeDelta::MILLISECOND..ECHO_MS).contains(&(now - *at)));
     let newest = input.evaluation.first_failing().max(input.evaluation.failed_at);
     newest.zip(ended_at).is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
 }
@@ -50,8 +54,8 @@ fn condition(
     input: &Input,
     open: &Open,
     (finding, is_slow): (Option<Finding>, bool),
-    now: i64,
-) -> (Condition, Option<i64>) {
+    now: Timestamp,
+) -> (Condition, Option<Timestamp>) {
     let evaluation = &input.evaluation;
     if let Some(over) = ending::without_recovery(input, open) {
         return (over, None);
@@ -79,7 +83,12 @@ fn condition(
 }
 
 /// The monitor has recovered. If it flaps, it must settle first.
-fn well(input: &Input, open: &Open, proof: Proof, now: i64) -> (Condition, Option<i64>) {
+fn well(
+    input: &Input,
+    open: &Open,
+    proof: Proof,
+    now: Timestamp,
+) -> (Condition, Option<Timestamp>) {
     let latest = now.saturating_add(input.flap.settle_ms);
     let until = match input.settle_until {
         _ if input.wait_ended_by.is_some() => None,
@@ -103,7 +112,7 @@ fn well(input: &Input, open: &Open, proof: Proof, now: i64) -> (Condition, Optio
     (condition, until)
 }
 
-fn settling(input: &Input, open: &Open, now: i64) -> Closing {
+fn settling(input: &Input, open: &Open, now: Timestamp) -> Closing {
     let (name, settle) = (&input.name, elapsed(input.flap.settle_ms));
     let state = match open.unseen(&input.evaluation).is_empty() {
         true => "it is up again",
@@ -122,7 +131,7 @@ fn settling(input: &Input, open: &Open, now: i64) -> Closing {
 }
 
 /// Why it counts as flapping.
-fn too_many(input: &Input, open: &Open, now: i64) -> String {
+fn too_many(input: &Input, open: &Open, now: Timestamp) -> String {
     let within = elapsed(input.flap.within_ms);
     let next = flap::Turn { at: now, is_outage: open.is_alerting() };
     match (input.flap.counted(&input.turns, next), input.flap.changes) {
@@ -135,7 +144,7 @@ fn too_many(input: &Input, open: &Open, now: i64) -> String {
 }
 
 /// The turns to store after this change.
-fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
+fn turns(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Turn> {
     let turned = |is_outage| flap::turned(&input.turns, flap::Turn { at: now, is_outage });
     let has_just_turned = input.turns.last().is_some_and(|turn| turn.at == now);
     match (&input.open, change.kind()) {
@@ -163,7 +172,7 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
 
 /// Whether an incident that ends does not count for flapping. Otherwise an outage that nobody knows
 /// would keep a warning open, and short failures would add up to `notify_after`.
-fn is_no_turn(input: &Input, open: &Open, now: i64) -> bool {
+fn is_no_turn(input: &Input, open: &Open, now: Timestamp) -> bool {
     let length = || recovered_at(input, now) - open.started_at;
     let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);
     over_before(open, &input.evaluation).is_some()

@@ -4,6 +4,7 @@ use super::{Closing, Condition, Details, Failure, Open};
 use crate::notification::clean;
 use crate::recovery::{Ending, Proof};
 use crate::secrets::source::Manager;
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
 
 /// The cause of such an incident.
@@ -18,19 +19,20 @@ const NAMED: usize = 5;
 pub struct StaleSecret {
     pub name: String,
     /// The first failed refresh, ms.
-    pub since: i64,
+    pub since: Timestamp,
     pub why: String,
 }
 
 /// `refreshed_at`: when the manager last gave a value. A secret is refreshed every `refresh_ms`.
 pub fn condition(
-    (manager, refreshed_at): (Manager, Option<i64>),
+    (manager, refreshed_at): (Manager, Option<Timestamp>),
     stale: &[StaleSecret],
     open: Option<&Open>,
-    (refresh_ms, now): (i64, i64),
+    (refresh_ms, now): (TimeDelta, Timestamp),
 ) -> Condition {
     let title = manager.title();
-    let refreshes = |secret: &StaleSecret| (now - secret.since) / refresh_ms.max(1);
+    let refreshes =
+        |secret: &StaleSecret| (now - secret.since) / refresh_ms.max(TimeDelta::MILLISECOND);
     let lasting: Vec<_> = stale.iter().filter(|it| refreshes(it) >= FAILED_REFRESHES).collect();
     let Some(first) = lasting.iter().min_by_key(|secret| secret.since) else {
         let Some(open) = open.filter(|_| stale.is_empty()) else { return Condition::Unseen };

@@ -6,6 +6,7 @@ use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, Regi
 use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
 use crate::recovery::Ending;
+use crate::time::TimeDelta;
 use crate::time_text::elapsed;
 use hyperverge_protocol::outcome::Reason;
 
@@ -126,7 +127,7 @@ pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
 /// `checkout-api is up again after 3m 20s; it was: connection refused`.
 pub(super) fn recovered(
     name: &str,
-    lasted_ms: i64,
+    lasted_ms: TimeDelta,
     RecoveryWords { unseen, rest, was_inverted }: &RecoveryWords,
     delay: Option<Delay>,
 ) -> String {
@@ -163,7 +164,7 @@ pub(super) fn was(open: &Open) -> String {
     seen.map(|seen| format!("; it was: {seen}")).unwrap_or_default()
 }
 
-pub(super) fn checked_again(name: &str, lasted_ms: i64) -> String {
+pub(super) fn checked_again(name: &str, lasted_ms: TimeDelta) -> String {
     format!("{name} is checked again after {}, and is up", elapsed(lasted_ms))
 }
 

@@ -5,6 +5,7 @@
 
 use super::{Finding, Open};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
+use crate::time::Timestamp;
 
 /// Whether a `local` incident opens, or the open one goes on, because of slow regions.
 pub(super) fn is_incident(open: Option<&Open>, evaluation: &Evaluation) -> bool {
@@ -16,7 +17,7 @@ pub(super) fn is_incident(open: Option<&Open>, evaluation: &Evaluation) -> bool 
 }
 
 /// When the first region became slow.
-pub(super) fn since(evaluation: &Evaluation) -> Option<i64> {
+pub(super) fn since(evaluation: &Evaluation) -> Option<Timestamp> {
     evaluation.of(RegionState::Degraded).filter_map(|region| region.since).min()
 }
 

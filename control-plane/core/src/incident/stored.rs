@@ -2,19 +2,20 @@
 
 use super::{Announcement, Details, Finding, IncidentState, LatencySubject, Track};
 use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Scope, Verdict};
+use crate::ids::{GroupId, IncidentId, MonitorId, UserId};
 use crate::notification::route::Facts;
 use crate::notification::{NoticeRegion, seen_by};
 use crate::recovery::{FailedRegion, Proof};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
+use crate::time::Timestamp;
 use hyperverge_protocol::outcome::Reason;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// An incident as it is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Incident {
-    pub id: Uuid,
+    pub id: IncidentId,
     pub subject_kind: SubjectKind,
     pub subject_id: String,
     pub subject_name: String,
@@ -28,16 +29,16 @@ pub struct Incident {
     /// One sentence for people.
     pub summary: String,
     pub regions: Vec<NoticeRegion>,
-    pub group_id: Option<Uuid>,
+    pub group_id: Option<GroupId>,
     /// When the quorum was reached. Below the quorum, when the first region failed.
-    pub started_at: i64,
+    pub started_at: Timestamp,
     /// When the incident opened, perhaps below the quorum.
-    pub opened_at: i64,
-    pub resolved_at: Option<i64>,
+    pub opened_at: Timestamp,
+    pub resolved_at: Option<Timestamp>,
     /// When the failure ended by the checks, if the incident is resolved and that is known.
-    pub recovered_at: Option<i64>,
-    pub acknowledged_at: Option<i64>,
-    pub acknowledged_by: Option<Uuid>,
+    pub recovered_at: Option<Timestamp>,
+    pub acknowledged_at: Option<Timestamp>,
+    pub acknowledged_by: Option<UserId>,
     /// The name that somebody gave who acknowledged it by the link of a notification.
     pub acknowledged_as: Option<String>,
     /// The number of the newest event.
@@ -55,7 +56,7 @@ pub struct Incident {
 
 impl Incident {
     /// The monitor that it is about.
-    pub fn monitor_id(&self) -> Option<Uuid> {
+    pub fn monitor_id(&self) -> Option<MonitorId> {
         let monitor = self.subject_kind == SubjectKind::Monitor;
         monitor.then(|| self.subject_id.parse().ok()).flatten()
     }
@@ -75,7 +76,7 @@ impl Incident {
     }
 
     /// The end of its span. `None` while it is open.
-    pub fn ended_at(&self) -> Option<i64> {
+    pub fn ended_at(&self) -> Option<Timestamp> {
         self.recovered_at.or(self.resolved_at)
     }
 

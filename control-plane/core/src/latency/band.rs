@@ -27,7 +27,7 @@ impl Band {
             place.map_or(0, |place| *all.select_nth_unstable(place).1)
         };
         let (median, high) = (quantile(50, &|it| it.total), quantile(90, &|it| it.total));
-        let distance = (((high - median) as f64 * SPREAD) as i64).max(rule.margin_us);
+        let distance = (((high - median) as f64 * SPREAD) as i64).max(rule.margin_us.as_micros());
         let phase = |place: usize| quantile(50, &|it| it.phases.get(place).copied().unwrap_or(0));
         Self {
             median,

@@ -2,6 +2,7 @@
 
 use super::rule::LONGEST_SLOWDOWN_MS;
 use super::{Band, Ending, FIRST_SAMPLES, Rule, Sample, Slowdown};
+use crate::time::{Micros, TimeDelta, Timestamp};
 use prost::Message;
 
 /// What is known of a series' durations. It is stored in this encoding.
@@ -51,12 +52,16 @@ impl Detector {
 
     /// The slowdown that goes on.
     pub fn slowdown(&self, rule: &Rule) -> Option<Slowdown> {
-        Some(Slowdown::new(self.slow_since?, self.band()?, &Band::of(&self.slow, rule)))
+        Some(Slowdown::new(
+            Timestamp::from_millis(self.slow_since?),
+            self.band()?,
+            &Band::of(&self.slow, rule),
+        ))
     }
 
     /// Takes the next check. Returns the slowdown that it ends.
     pub fn observe(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
-        let expired = self.expire(sample.at, rule);
+        let expired = self.expire(Timestamp::from_millis(sample.at), rule);
         (self.newest_at, self.quick_failures) = (sample.at, 0);
         let is_slow = self.band().is_some_and(|band| sample.total > band.limit);
         match (self.slow_since.is_some(), is_slow) {
@@ -77,15 +82,17 @@ impl Detector {
     }
 
     /// Takes a failed check. A slowdown goes on through timeouts, but not through quick failures.
-    pub fn observe_failure(&mut self, duration_us: i64, rule: &Rule) -> Option<Slowdown> {
-        let is_quick = duration_us <= self.band()?.limit;
+    pub fn observe_failure(&mut self, duration_us: Micros, rule: &Rule) -> Option<Slowdown> {
+        let is_quick = duration_us.as_micros() <= self.band()?.limit;
         self.quick_failures = if is_quick { self.quick_failures.saturating_add(1) } else { 0 };
         (self.quick_failures >= rule.good_checks).then(|| self.interrupt(rule)).flatten()
     }
 
     /// Ends the slowdown if no check has succeeded for a long time.
-    pub fn expire(&mut self, now: i64, rule: &Rule) -> Option<Slowdown> {
-        (now - self.newest_at > rule.gap_ms()).then(|| self.interrupt(rule)).flatten()
+    pub fn expire(&mut self, now: Timestamp, rule: &Rule) -> Option<Slowdown> {
+        (now - Timestamp::from_millis(self.newest_at) > rule.gap_ms())
+            .then(|| self.interrupt(rule))
+            .flatten()
     }
 
     /// Ends the slowdown with its newest check.
@@ -95,7 +102,11 @@ impl Detector {
 
     fn learn(&mut self, sample: Sample, rule: &Rule) {
         if self.window.len() >= rule.window {
-            if self.window.last().is_some_and(|last| sample.at - last.at < rule.spacing_ms) {
+            if self
+                .window
+                .last()
+                .is_some_and(|last| sample.at - last.at < rule.spacing_ms.as_millis())
+            {
                 return;
             }
             self.window.drain(..=self.window.len() - rule.window);
@@ -107,7 +118,7 @@ impl Detector {
     }
 
     fn stay_slow(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
-        let (at, lasted) = (sample.at, sample.at - self.slow_since?);
+        let (at, lasted) = (sample.at, TimeDelta::from_millis(sample.at - self.slow_since?));
         (self.good_checks, self.peak) = (0, Some(self.worst(rule)));
         self.slow.push(sample);
         self.slow.drain(..self.slow.len().saturating_sub(FIRST_SAMPLES));
@@ -156,9 +167,14 @@ impl Detector {
 
     fn end(&mut self, at: i64, ending: Ending, rule: &Rule) -> Option<Slowdown> {
         let open = self.slow_since.zip(self.band());
-        let slowdown = open.map(|(since, band)| Slowdown::new(since, band, &self.worst(rule)));
+        let slowdown = open.map(|(since, band)| {
+            Slowdown::new(Timestamp::from_millis(since), band, &self.worst(rule))
+        });
         self.peak = None;
         (self.slow, self.slow_since, self.good_checks) = (Vec::new(), None, 0);
-        slowdown.map(|slowdown| Slowdown { end: Some((at, ending)), ..slowdown })
+        slowdown.map(|slowdown| Slowdown {
+            end: Some((Timestamp::from_millis(at), ending)),
+            ..slowdown
+        })
     }
 }

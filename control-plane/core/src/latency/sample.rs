@@ -1,6 +1,7 @@
 //! The duration of a successful check.
 
 use crate::results::NewResult;
+use crate::time::{Micros, Timestamp, TimestampMicros};
 use crate::words::words;
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
@@ -42,9 +43,9 @@ impl Sample {
     pub fn of(row: &NewResult) -> Option<Self> {
         let is_success = [Outcome::Ok as i64, Outcome::Degraded as i64].contains(&row.outcome);
         (is_success && row.burst_index == 0).then(|| Self {
-            at: row.due_us.div_euclid(1_000),
-            total: duration_us(row),
-            phases: row.phases_us().map(Option::unwrap_or_default).to_vec(),
+            at: row.due_us.floor_millis().as_millis(),
+            total: duration_us(row).as_micros(),
+            phases: row.phases_us().map(|phase| phase.map_or(0, Micros::as_micros)).to_vec(),
         })
     }
 }
@@ -53,26 +54,26 @@ impl Sample {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
     /// ms.
-    pub due_at: i64,
+    pub due_at: Timestamp,
     /// `None` if it failed.
-    pub duration_us: Option<i64>,
+    pub duration_us: Option<Micros>,
 }
 
 impl Timing {
     /// `outcome` is a wire `Outcome`. Returns `None` for what the agent could not or may not do.
-    pub fn new(due_us: i64, outcome: i64, duration_us: i64) -> Option<Self> {
+    pub fn new(due_us: TimestampMicros, outcome: i64, duration_us: Micros) -> Option<Self> {
         let duration_us = match Outcome::try_from(i32::try_from(outcome).ok()?).ok()? {
             Outcome::Ok | Outcome::Degraded => Some(duration_us),
             Outcome::Fail => None,
             _ => return None,
         };
-        Some(Self { due_at: due_us.div_euclid(1_000), duration_us })
+        Some(Self { due_at: due_us.floor_millis(), duration_us })
     }
 }
 
 /// The duration of a check in charts and bands: the sum of its phases, if it has any. That leaves out
 /// the time of a busy agent, and the pauses between pings.
-pub fn duration_us(row: &NewResult) -> i64 {
-    let phases = row.phases_us().into_iter().flatten().reduce(i64::saturating_add);
+pub fn duration_us(row: &NewResult) -> Micros {
+    let phases = row.phases_us().into_iter().flatten().reduce(Micros::saturating_add);
     phases.unwrap_or(row.ended_us - row.started_us)
 }

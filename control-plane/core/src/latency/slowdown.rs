@@ -1,6 +1,7 @@
 //! A time in which the checks of a series took longer than usual.
 
 use super::{Band, Phase};
+use crate::time::{Micros, Timestamp};
 use crate::time_text::latency;
 use crate::words::words;
 use strum::VariantArray;
@@ -28,19 +29,19 @@ words!(
 /// A slowdown. Times are ms, and durations µs.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Slowdown {
-    pub started_at: i64,
-    pub end: Option<(i64, Ending)>,
+    pub started_at: Timestamp,
+    pub end: Option<(Timestamp, Ending)>,
     /// The phase that explains at least half of it.
     pub phase: Option<Phase>,
     /// Of that phase, or else of the whole check.
-    pub usual: i64,
-    pub observed: i64,
+    pub usual: Micros,
+    pub observed: Micros,
     /// How many times as long as usual the whole check takes.
     pub factor: f64,
 }
 
 impl Slowdown {
-    pub(super) fn new(started_at: i64, band: &Band, slow: &Band) -> Self {
+    pub(super) fn new(started_at: Timestamp, band: &Band, slow: &Band) -> Self {
         let phases = Phase::VARIANTS.iter().zip(band.phases.iter().zip(&slow.phases));
         let (phase, usual, observed) = phases
             .map(|(phase, (usual, observed))| (Some(*phase), *usual, *observed))
@@ -48,7 +49,14 @@ impl Slowdown {
             .filter(|(_, usual, observed)| 2 * (observed - usual) >= slow.median - band.median)
             .unwrap_or((None, band.median, slow.median));
         let factor = slow.median as f64 / band.median.max(1) as f64;
-        Self { started_at, end: None, phase, usual, observed, factor }
+        Self {
+            started_at,
+            end: None,
+            phase,
+            usual: Micros::from_micros(usual),
+            observed: Micros::from_micros(observed),
+            factor,
+        }
     }
 
     /// `TLS takes 2.6 s instead of 80 ms`.

@@ -6,6 +6,7 @@
 //! refuses everybody.
 
 use super::limits::PERMANENT_ATTEMPTS;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::backoff;
 use rand::Rng;
 use std::time::Duration;
@@ -46,7 +47,7 @@ impl AttemptResult {
 pub enum Next {
     Delivered,
     /// It is retried at this time, ms.
-    RetryAt(i64),
+    RetryAt(Timestamp),
     /// All attempts failed. It is a dead letter until somebody resends or discards it.
     Dead,
 }
@@ -71,12 +72,12 @@ pub fn after_attempt(
     attempts: u32,
     was_unknown: bool,
     result: AttemptResult,
-    now: i64,
+    now: Timestamp,
     rng: &mut impl Rng,
 ) -> AfterAttempt {
     let mut retry = |asked: Option<Duration>| {
         backoff::delivery_delay(attempts, asked, rng).map_or(Next::Dead, |delay| {
-            Next::RetryAt(now.saturating_add(i64::try_from(delay.as_millis()).unwrap_or(i64::MAX)))
+            Next::RetryAt(now.saturating_add(TimeDelta::from_std(delay)))
         })
     };
     let failed = |next, why| AfterAttempt {
@@ -115,6 +116,7 @@ pub fn after_attempt(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ts;
     use proptest::prelude::*;
     use rand::SeedableRng;
     use rand::rngs::StdRng;
@@ -142,7 +144,7 @@ mod tests {
             let (mut now, mut unknown, mut ended) = (0, false, None);
             for (index, result) in script.iter().cycle().take(200).enumerate() {
                 let attempts = u32::try_from(index).unwrap() + 1;
-                let after = after_attempt(attempts, unknown, result.clone(), now, &mut rng);
+                let after = after_attempt(attempts, unknown, result.clone(), ts(now), &mut rng);
                 let accepted = *result == AttemptResult::Accepted;
                 prop_assert_eq!(after.next == Next::Delivered, accepted);
                 prop_assert_eq!(after.error.is_none(), accepted);
@@ -155,8 +157,11 @@ mod tests {
                 unknown = after.outcome_unknown;
                 match after.next {
                     Next::RetryAt(at) => {
-                        prop_assert!(at >= now + 5_000, "never sooner than the schedule begins");
-                        now = at;
+                        prop_assert!(
+                            at >= ts(now + 5_000),
+                            "never sooner than the schedule begins"
+                        );
+                        now = at.as_millis();
                     }
                     end => { ended = Some(end); break; }
                 }
@@ -171,9 +176,9 @@ mod tests {
                 why: "429".into(),
                 retry_after: Some(Duration::from_secs(asked)),
             };
-            let after = after_attempt(attempts, false, result, 0, &mut rng);
+            let after = after_attempt(attempts, false, result, ts(0), &mut rng);
             let Next::RetryAt(at) = after.next else { return Err(TestCaseError::fail("ended")) };
-            prop_assert!(at >= i64::try_from(asked.min(3_600)).unwrap() * 1_000);
+            prop_assert!(at >= ts(i64::try_from(asked.min(3_600)).unwrap() * 1_000));
             prop_assert_eq!(after.quiet, Some(Duration::from_secs(asked.min(3_600))));
         }
     }
@@ -184,8 +189,8 @@ mod tests {
         let mut now = 0;
         for attempts in 1.. {
             let result = AttemptResult::Rejected { why: "550".into() };
-            match after_attempt(attempts, false, result, now, &mut rng).next {
-                Next::RetryAt(at) => now = at,
+            match after_attempt(attempts, false, result, ts(now), &mut rng).next {
+                Next::RetryAt(at) => now = at.as_millis(),
                 next => {
                     assert_eq!(next, Next::Dead);
                     break;

@@ -6,6 +6,7 @@
 use super::labels::Labels;
 use super::name_changes::NameChanges;
 use super::suppression::Matchers;
+use crate::time::Timestamp;
 use crate::uptime::{joined, overlap};
 use std::ops::Range;
 
@@ -13,7 +14,7 @@ use std::ops::Range;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     /// ms.
-    pub since: i64,
+    pub since: Timestamp,
     pub name: String,
     pub labels: Labels,
 }
@@ -22,7 +23,7 @@ pub struct Identity {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Coverage {
     matchers: Matchers,
-    times: Vec<Range<i64>>,
+    times: Vec<Range<Timestamp>>,
 }
 
 impl Coverage {
@@ -30,8 +31,8 @@ impl Coverage {
     pub fn of(
         present: &Matchers,
         changes: &NameChanges,
-        times: &[Range<i64>],
-        range: &Range<i64>,
+        times: &[Range<Timestamp>],
+        range: &Range<Timestamp>,
     ) -> Vec<Self> {
         let periods = changes.periods(present, range).into_iter();
         let all = periods
@@ -42,7 +43,7 @@ impl Coverage {
 
 /// The times in which a monitor was covered, in order and without overlap. `identities` are in
 /// order.
-pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<i64>> {
+pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<Timestamp>> {
     let mut times = Vec::new();
     for (period, identity) in periods(identities) {
         for one in coverage {
@@ -55,14 +56,17 @@ pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<i64>
 }
 
 /// Each identity with its time. The first one also stands for the time before it.
-pub fn periods(identities: &[Identity]) -> impl Iterator<Item = (Range<i64>, &Identity)> {
+pub fn periods(identities: &[Identity]) -> impl Iterator<Item = (Range<Timestamp>, &Identity)> {
     identities.iter().enumerate().map(|(place, identity)| {
-        let since = if place == 0 { i64::MIN } else { identity.since };
-        (since..identities.get(place + 1).map_or(i64::MAX, |next| next.since), identity)
+        let since = if place == 0 { Timestamp::MIN } else { identity.since };
+        (since..identities.get(place + 1).map_or(Timestamp::MAX, |next| next.since), identity)
     })
 }
 
-fn within(times: &[Range<i64>], range: &Range<i64>) -> impl Iterator<Item = Range<i64>> {
+fn within(
+    times: &[Range<Timestamp>],
+    range: &Range<Timestamp>,
+) -> impl Iterator<Item = Range<Timestamp>> {
     let cut = times.iter().map(|time| overlap(time, range));
     cut.filter(|time| !time.is_empty())
 }

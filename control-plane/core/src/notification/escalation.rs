@@ -2,6 +2,7 @@
 
 use super::limits::{ESCALATION_STEPS, FOLLOW_UP_LONGEST, REMINDER_SHORTEST};
 use super::route::check_channels;
+use crate::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
@@ -21,8 +22,8 @@ pub struct EscalationStep {
 
 impl EscalationStep {
     /// `after` in ms.
-    pub fn after_ms(&self) -> i64 {
-        i64::try_from(self.after.as_millis()).unwrap_or(i64::MAX)
+    pub fn after_ms(&self) -> TimeDelta {
+        TimeDelta::from_std(self.after.0)
     }
 }
 

@@ -117,5 +117,5 @@ pub(super) fn extent(notice: &Notice) -> Option<String> {
 /// How long the target was down, if that is known.
 pub(super) fn lasted(notice: &Notice) -> Option<String> {
     let (since, until) = super::message::span(notice);
-    Some(elapsed(until?.saturating_sub(since)))
+    Some(elapsed(until?.saturating_since(since)))
 }

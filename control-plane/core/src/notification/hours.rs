@@ -2,10 +2,11 @@
 
 use super::limits::ROUTE_HOURS;
 use super::repeat::{Day, ZONE_RULE, zone};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::problem::FieldProblem;
+use jiff::SignedDuration;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 const DAY_MINUTES: i64 = 24 * 60;
@@ -54,31 +55,35 @@ pub(super) fn check(all: &[Hours]) -> Vec<FieldProblem> {
 }
 
 /// Since when the hours have lasted without a break. `None`: `now` is outside them.
-pub(super) fn since(all: &[Hours], now: i64) -> Option<i64> {
-    let start_of = |at: i64| all.iter().filter_map(|hours| hours.start_of(at)).min();
-    std::iter::successors(start_of(now), |start| start_of(start - 1)).take(JOINED).last()
+pub(super) fn since(all: &[Hours], now: Timestamp) -> Option<Timestamp> {
+    let start_of = |at: Timestamp| all.iter().filter_map(|hours| hours.start_of(at)).min();
+    std::iter::successors(start_of(now), |start| start_of(*start - TimeDelta::MILLISECOND))
+        .take(JOINED)
+        .last()
 }
 
 /// The next time after `now` at which the hours may begin or end.
-pub(super) fn next_change(all: &[Hours], now: i64) -> Option<i64> {
+pub(super) fn next_change(all: &[Hours], now: Timestamp) -> Option<Timestamp> {
     all.iter().filter_map(|hours| hours.next_bound(now)).min()
 }
 
 impl Hours {
-    fn next_bound(&self, at: i64) -> Option<i64> {
+    fn next_bound(&self, at: Timestamp) -> Option<Timestamp> {
         let zone = zone(&self.time_zone)?;
-        let today = zone.to_datetime(Timestamp::from_millisecond(at).ok()?).date();
+        let today =
+            zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).date();
         let bounds = [minutes(&self.from)?, minutes(&self.until)?];
         let bounds = bounds.into_iter().flat_map(|minutes| [minutes, minutes + DAY_MINUTES]);
         bounds.filter_map(|minutes| time_of(&zone, today, minutes)).filter(|it| *it > at).min()
     }
 
     /// When the span began that contains `at`.
-    fn start_of(&self, at: i64) -> Option<i64> {
+    fn start_of(&self, at: Timestamp) -> Option<Timestamp> {
         let (zone, from, until) =
             (zone(&self.time_zone)?, minutes(&self.from)?, minutes(&self.until)?);
         let until = if until > from { until } else { until + DAY_MINUTES };
-        let today = zone.to_datetime(Timestamp::from_millisecond(at).ok()?).date();
+        let today =
+            zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).date();
         [today.yesterday().ok()?, today].into_iter().find_map(|day| {
             let span = time_of(&zone, day, from)?..time_of(&zone, day, until)?;
             let is_its_day = self.on.is_empty() || self.on.contains(&Day::of(day));
@@ -87,9 +92,9 @@ impl Hours {
     }
 }
 
-fn time_of(zone: &TimeZone, day: Date, minutes: i64) -> Option<i64> {
+fn time_of(zone: &TimeZone, day: Date, minutes: i64) -> Option<Timestamp> {
     let local = day.at(0, 0, 0, 0).checked_add(SignedDuration::from_mins(minutes)).ok()?;
-    Some(zone.to_timestamp(local).ok()?.as_millisecond())
+    Some(Timestamp::from_millis(zone.to_timestamp(local).ok()?.as_millisecond()))
 }
 
 /// Reads `9:00`, `09:00` or `09:00:00` as minutes since midnight.

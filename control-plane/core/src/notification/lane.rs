@@ -12,7 +12,8 @@
 //!   and open no alert that is over.
 
 use super::NoticeKind;
-use uuid::Uuid;
+use crate::ids::DeliveryId;
+use crate::time::Timestamp;
 
 /// The state of a delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,12 +60,12 @@ impl std::fmt::Display for DeliveryState {
 /// A delivery, with what its order depends on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaneRow {
-    pub id: Uuid,
+    pub id: DeliveryId,
     pub event_number: i64,
     pub kind: NoticeKind,
     pub state: DeliveryState,
     pub attempts: u32,
-    pub next_at: i64,
+    pub next_at: Timestamp,
     /// A sender has claimed it.
     pub leased: bool,
     pub outcome_unknown: bool,
@@ -93,15 +94,15 @@ impl LaneRow {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LanePlan {
     /// Deliveries that the sent one includes.
-    pub supersede: Vec<Uuid>,
+    pub supersede: Vec<DeliveryId>,
     /// The delivery to send.
-    pub send: Option<Uuid>,
+    pub send: Option<DeliveryId>,
     /// It reports an end, and the notification of the beginning never arrived.
     pub opening_included: bool,
 }
 
 /// Decides which delivery of a lane is sent now. Rows may come in any order.
-pub fn plan_lane(rows: &[LaneRow], now: i64) -> LanePlan {
+pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
     let mut waiting: Vec<&LaneRow> = rows.iter().filter(|row| row.waits()).collect();
     waiting.sort_by_key(|row| row.event_number);
     let Some((last, earlier)) = waiting.split_last() else { return LanePlan::default() };
@@ -111,7 +112,7 @@ pub fn plan_lane(rows: &[LaneRow], now: i64) -> LanePlan {
     let collapses = last.kind == NoticeKind::Resolved
         && last.attempts == 0
         && earlier.iter().all(|row| !row.outcome_unknown);
-    let (first, supersede): (&LaneRow, Vec<Uuid>) = if collapses && last.next_at <= now {
+    let (first, supersede): (&LaneRow, Vec<DeliveryId>) = if collapses && last.next_at <= now {
         (last, earlier.iter().map(|row| row.id).collect())
     } else {
         (earlier.first().unwrap_or(last), Vec::new())
@@ -128,7 +129,7 @@ pub fn plan_lane(rows: &[LaneRow], now: i64) -> LanePlan {
 
 /// Whether the notification of an end is the first that the recipient gets. Decided before its
 /// first attempt, so that every attempt says the same.
-fn tells_the_opening(first: &LaneRow, rows: &[LaneRow], superseded: &[Uuid]) -> bool {
+fn tells_the_opening(first: &LaneRow, rows: &[LaneRow], superseded: &[DeliveryId]) -> bool {
     // After many reminders, the opening is not among the rows that are read.
     let mut openings =
         rows.iter().filter(|row| matches!(row.kind, NoticeKind::Opened | NoticeKind::Reminder));
@@ -140,16 +141,17 @@ fn tells_the_opening(first: &LaneRow, rows: &[LaneRow], superseded: &[Uuid]) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ts;
     use proptest::prelude::*;
 
     fn row(event_number: i64, kind: NoticeKind) -> LaneRow {
         LaneRow {
-            id: Uuid::from_u128(u128::from(event_number.unsigned_abs())),
+            id: DeliveryId::from_u128(u128::from(event_number.unsigned_abs())),
             event_number,
             kind,
             state: DeliveryState::Pending,
             attempts: 0,
-            next_at: 0,
+            next_at: ts(0),
             leased: false,
             outcome_unknown: false,
             replayed: false,
@@ -166,9 +168,9 @@ mod tests {
 
     #[test]
     fn undelivered_opening_is_included_in_resolution() {
-        let failed = LaneRow { attempts: 3, next_at: 60_000, ..opened() };
+        let failed = LaneRow { attempts: 3, next_at: ts(60_000), ..opened() };
         for first in [opened(), failed] {
-            let plan = plan_lane(&[first.clone(), resolved()], 10);
+            let plan = plan_lane(&[first.clone(), resolved()], ts(10));
             assert_eq!(plan.supersede, [first.id]);
             assert_eq!(plan.send, Some(resolved().id));
             assert!(plan.opening_included);
@@ -177,16 +179,17 @@ mod tests {
 
     #[test]
     fn an_opening_that_may_have_arrived_goes_first_and_alone() {
-        let unknown = LaneRow { attempts: 1, outcome_unknown: true, next_at: 60_000, ..opened() };
-        assert_eq!(plan_lane(&[unknown.clone(), resolved()], 10), LanePlan::default());
-        let plan = plan_lane(&[unknown.clone(), resolved()], 60_000);
+        let unknown =
+            LaneRow { attempts: 1, outcome_unknown: true, next_at: ts(60_000), ..opened() };
+        assert_eq!(plan_lane(&[unknown.clone(), resolved()], ts(10)), LanePlan::default());
+        let plan = plan_lane(&[unknown.clone(), resolved()], ts(60_000));
         assert_eq!((plan.send, plan.supersede.len()), (Some(unknown.id), 0));
     }
 
     #[test]
     fn while_one_is_being_sent_the_lane_waits() {
         let sending = LaneRow { leased: true, attempts: 1, outcome_unknown: true, ..opened() };
-        assert_eq!(plan_lane(&[sending, resolved()], 10), LanePlan::default());
+        assert_eq!(plan_lane(&[sending, resolved()], ts(10)), LanePlan::default());
     }
 
     #[test]
@@ -194,15 +197,15 @@ mod tests {
         for (outcome_unknown, included) in [(false, true), (true, false)] {
             let dead =
                 LaneRow { state: DeliveryState::Dead, attempts: 22, outcome_unknown, ..opened() };
-            let plan = plan_lane(&[dead, resolved()], 10);
+            let plan = plan_lane(&[dead, resolved()], ts(10));
             assert_eq!((plan.send, plan.opening_included), (Some(resolved().id), included));
         }
     }
 
     #[test]
     fn a_replayed_letter_holds_nobody_up_and_is_not_swallowed() {
-        let replayed = LaneRow { replayed: true, next_at: 99_999, ..opened() };
-        let plan = plan_lane(&[replayed, resolved()], 10);
+        let replayed = LaneRow { replayed: true, next_at: ts(99_999), ..opened() };
+        let plan = plan_lane(&[replayed, resolved()], ts(10));
         assert_eq!((plan.send, plan.supersede.len()), (Some(resolved().id), 0));
     }
 
@@ -229,7 +232,7 @@ mod tests {
                 .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| LaneRow {
                     state,
                     attempts,
-                    next_at,
+                    next_at: ts(next_at),
                     leased: leased && state == DeliveryState::Pending,
                     outcome_unknown: unknown && attempts > 0,
                     replayed,
@@ -249,8 +252,8 @@ mod tests {
     proptest! {
         #[test]
         fn the_order_holds_and_nothing_that_may_have_arrived_is_swallowed(rows in rows(), now in 0i64..120) {
-            let plan = plan_lane(&rows, now);
-            let find = |id: Uuid| rows.iter().find(|row| row.id == id).expect("one of them");
+            let plan = plan_lane(&rows, ts(now));
+            let find = |id: DeliveryId| rows.iter().find(|row| row.id == id).expect("one of them");
             for id in &plan.supersede {
                 let swallowed = find(*id);
                 prop_assert!(!swallowed.outcome_unknown && !swallowed.leased);
@@ -259,7 +262,9 @@ mod tests {
             }
             if let Some(id) = plan.send {
                 let sent = find(id);
-                prop_assert!(sent.state == DeliveryState::Pending && !sent.leased && sent.next_at <= now);
+                prop_assert!(
+                    sent.state == DeliveryState::Pending && !sent.leased && sent.next_at <= ts(now)
+                );
                 for earlier in rows.iter().filter(|row| row.waits() && row.event_number < sent.event_number) {
                     prop_assert!(plan.supersede.contains(&earlier.id));
                 }
@@ -276,7 +281,7 @@ mod tests {
             let mut rows = rows;
             for _ in 0..=rows.len() {
                 rows.iter_mut().for_each(|row| row.leased = false);
-                let plan = plan_lane(&rows, 1_000);
+                let plan = plan_lane(&rows, ts(1_000));
                 for row in &mut rows {
                     if plan.supersede.contains(&row.id) {
                         row.state = DeliveryState::Superseded;

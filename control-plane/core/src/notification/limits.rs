@@ -1,5 +1,6 @@
 //! The limits of notifications.
 
+use crate::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 
 /// Recipients of one e-mail channel.
@@ -59,7 +60,7 @@ pub const CHANNEL_KEY_CHARS: usize = 500;
 /// Attempts after which a permanent refusal makes a dead letter, about ten minutes.
 pub const PERMANENT_ATTEMPTS: u32 = 12;
 /// A message that is later than this says so, ms.
-pub const LATE_AFTER_MS: i64 = 120_000;
+pub const LATE_AFTER_MS: TimeDelta = TimeDelta::from_mins(2);
 /// Characters of one text in a message (a summary, a region's words).
 pub const MESSAGE_TEXT_CHARS: usize = 300;
 /// Members of a group that a notification names.
@@ -91,8 +92,8 @@ pub const SUPPRESSION_NAME_CHANGES: usize = 1_000;
 /// A silence's comment or a window's name.
 pub const SUPPRESSION_TEXT_CHARS: usize = 500;
 /// How long a silence or maintenance window may last: 400 days, in ms.
-pub const SUPPRESSION_LONGEST_MS: i64 = 400 * 86_400_000;
+pub const SUPPRESSION_LONGEST_MS: TimeDelta = TimeDelta::from_days(400);
 /// How long one occurrence of a repeated maintenance window may last: 7 days, in ms.
-pub const REPEATED_LONGEST_MS: i64 = 7 * 86_400_000;
+pub const REPEATED_LONGEST_MS: TimeDelta = TimeDelta::from_days(7);
 /// Days of a month on which one maintenance window begins.
 pub const MONTH_DAYS: usize = 31;

@@ -13,6 +13,7 @@ use super::{
 };
 use crate::correlation::TOO_FEW_REGIONS;
 use crate::heartbeat::JOB;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
 
 impl Message {
@@ -41,7 +42,7 @@ impl Message {
 }
 
 /// If an incident ends this much later than its target is up again, the message says so, ms.
-const SETTLED_MS: i64 = 60_000;
+const SETTLED_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// The state of an incident when the message is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,16 +50,16 @@ pub struct Standing {
     /// `open`, `acknowledged` or `resolved`.
     pub state: String,
     pub verdict: String,
-    pub resolved_at_ms: Option<i64>,
+    pub resolved_at_ms: Option<Timestamp>,
 }
 
 /// What an attempt knows besides the notification. Times in ms.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Circumstances {
     /// When the delivery was created.
-    pub made_at: i64,
+    pub made_at: Timestamp,
     /// When this attempt is made.
-    pub now: i64,
+    pub now: Timestamp,
     /// Somebody resent it from the dead letters.
     pub replayed: bool,
     /// `None` if the incident is not stored any more.
@@ -67,8 +68,8 @@ pub struct Circumstances {
 
 impl Circumstances {
     /// How late the message is, ms, if that is worth saying.
-    pub fn late_by(&self) -> Option<i64> {
-        let late = self.now.saturating_sub(self.made_at).max(0);
+    pub fn late_by(&self) -> Option<TimeDelta> {
+        let late = self.now.saturating_since(self.made_at).max(TimeDelta::ZERO);
         (self.replayed || late >= LATE_AFTER_MS).then_some(late)
     }
 }
@@ -235,7 +236,7 @@ fn member_line(member: &NoticeMember) -> String {
     let since = utc(member.started_at_ms);
     match (&member.seen, member.resolved_at_ms) {
         (_, Some(at)) => {
-            let after = elapsed(at.saturating_sub(member.started_at_ms));
+            let after = elapsed(at.saturating_since(member.started_at_ms));
             let end = match &member.end {
                 _ if member.is_stopped => "deleted or disabled".to_owned(),
                 Some(end) => clean(&end.words()),
@@ -288,9 +289,9 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
 }
 
 /// When the incident ended, if that was noticeably later than the target was up again.
-fn settled(notice: &Notice, until: Option<i64>) -> Option<String> {
+fn settled(notice: &Notice, until: Option<Timestamp>) -> Option<String> {
     let (resolved, until) = (notice.resolved_at_ms?, until?);
-    let stayed = resolved.saturating_sub(until);
+    let stayed = resolved.saturating_since(until);
     let is_recovery = notice.end.as_ref().is_none_or(NoticeEnd::is_recovery);
     (is_recovery && notice.group.is_none() && stayed >= SETTLED_MS && notice.opened_at_ms <= until)
         .then(|| format!("{}, after it had stayed up for {}", utc(resolved), elapsed(stayed)))
@@ -312,7 +313,7 @@ fn what(notice: &Notice) -> String {
 
 /// The beginning and the end. A group lasts from its first member that fails to its last. Only the
 /// notification of an end has an end.
-pub(super) fn span(notice: &Notice) -> (i64, Option<i64>) {
+pub(super) fn span(notice: &Notice) -> (Timestamp, Option<Timestamp>) {
     let group = notice.group.as_ref();
     let since = group.and_then(|group| group.started_at_ms).unwrap_or(notice.started_at_ms);
     let until = match group {

@@ -4,6 +4,7 @@
 
 use super::limits::SUPPRESSION_NAME_CHANGES;
 use super::suppression::Matchers;
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
@@ -14,14 +15,14 @@ pub struct NameChanges(Vec<NameChange>);
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct NameChange {
     /// The first ms of the new list.
-    at: i64,
+    at: Timestamp,
     removed: Vec<String>,
     added: Vec<String>,
 }
 
 impl NameChanges {
     /// Stores that the list is `after` from `at` on.
-    pub fn record(&mut self, before: &[String], after: &[String], at: i64) {
+    pub fn record(&mut self, before: &[String], after: &[String], at: Timestamp) {
         let without = |all: &[String], others: &[String]| -> Vec<String> {
             all.iter().filter(|name| !others.contains(name)).cloned().collect()
         };
@@ -44,7 +45,11 @@ impl NameChanges {
     }
 
     /// The matchers of each time that touches `range`, the newest first.
-    pub fn periods(&self, present: &Matchers, range: &Range<i64>) -> Vec<(Range<i64>, Matchers)> {
+    pub fn periods(
+        &self,
+        present: &Matchers,
+        range: &Range<Timestamp>,
+    ) -> Vec<(Range<Timestamp>, Matchers)> {
         let (mut matchers, mut until) = (present.clone(), range.end);
         let mut periods = Vec::new();
         for change in self.0.iter().rev().take_while(|change| change.at > range.start) {

@@ -5,11 +5,12 @@
 //! can read them. Times are ms of the database's clock.
 
 use crate::correlation::RegionView;
+use crate::ids::{GroupId, IncidentId};
 use crate::recovery::{EndFacts, EndKind};
-use hyperverge_protocol::failure::FailureDetails;
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::failure::{FailureDetails};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Why people are notified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -89,7 +90,7 @@ pub struct NoticeRegion {
     pub region: String,
     /// `up`, `degraded`, `down` or `unknown`.
     pub state: String,
-    pub since_ms: Option<i64>,
+    pub since_ms: Option<Timestamp>,
     /// A word of `protocol::outcome::Reason`.
     pub reason: Option<String>,
     /// One sentence for people.
@@ -116,7 +117,7 @@ impl From<&RegionView> for NoticeRegion {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub kind: NoticeKind,
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     /// The event of the incident's timeline that it reports.
     pub event_number: i64,
     pub subject: NoticeSubject,
@@ -140,13 +141,13 @@ pub struct Notice {
     pub cause: Option<String>,
     pub regions: Vec<NoticeRegion>,
     /// When the target began to fail.
-    pub started_at_ms: i64,
+    pub started_at_ms: Timestamp,
     /// When the incident opened.
-    pub opened_at_ms: i64,
-    pub resolved_at_ms: Option<i64>,
+    pub opened_at_ms: Timestamp,
+    pub resolved_at_ms: Option<Timestamp>,
     /// When the target was up again, if the incident ended later. Older versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recovered_at_ms: Option<i64>,
+    pub recovered_at_ms: Option<Timestamp>,
     /// How the incident ended. Older versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<NoticeEnd>,
@@ -218,7 +219,7 @@ impl From<EndFacts> for NoticeEnd {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeFollowUp {
     /// How long ago people were first notified.
-    pub unacknowledged_ms: i64,
+    pub unacknowledged_ms: TimeDelta,
     /// The route that escalates.
     pub route: Option<String>,
     /// The first is 1.
@@ -251,7 +252,7 @@ pub struct NoticeAffected {
 /// Incidents of one cause, in one notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeGroup {
-    pub id: Uuid,
+    pub id: GroupId,
     /// `host edge.example.com`: what they share.
     pub cause: String,
     /// `42 monitors on the host edge.example.com`.
@@ -282,10 +283,10 @@ pub struct NoticeGroup {
     pub unrecovered: Option<NoticeEnd>,
     /// When the first member began to fail. Older versions did not store it.
     #[serde(default)]
-    pub started_at_ms: Option<i64>,
+    pub started_at_ms: Option<Timestamp>,
     /// When the last member recovered, if all did.
     #[serde(default)]
-    pub resolved_at_ms: Option<i64>,
+    pub resolved_at_ms: Option<Timestamp>,
 }
 
 /// A member of a group.
@@ -294,8 +295,8 @@ pub struct NoticeMember {
     pub name: String,
     /// In a few words: `answers 500`.
     pub seen: Option<String>,
-    pub started_at_ms: i64,
-    pub resolved_at_ms: Option<i64>,
+    pub started_at_ms: Timestamp,
+    pub resolved_at_ms: Option<Timestamp>,
     /// It was deleted or disabled while it failed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_stopped: bool,
@@ -313,6 +314,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use uuid::Uuid;
 
     #[test]
     fn a_notice_of_an_older_version_is_readable() {

@@ -2,27 +2,28 @@
 //! receiver's answer.
 
 use super::{AttemptResult, Circumstances, Message, Notice};
+use crate::ids::{ChannelId, DeliveryId};
+use crate::time::Timestamp;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// One message to one recipient.
 #[derive(Debug, Clone)]
 pub struct Outgoing {
     /// The id of the delivery, the same on every attempt. Sent as `webhook-id` or `Message-ID`.
-    pub id: Uuid,
+    pub id: DeliveryId,
     pub channel_name: String,
     /// `None` without a channel, and for an alert that an older version opened, whose key lacks it.
-    pub channel_id: Option<Uuid>,
+    pub channel_id: Option<ChannelId>,
     /// One of `Channel::recipients`.
     pub recipient: String,
     pub content: Content,
     /// The same in words.
     pub message: Message,
     /// The delivery that notified this recipient of the incident's beginning.
-    pub opening_id: Option<Uuid>,
+    pub opening_id: Option<DeliveryId>,
     /// What `Channel::reference` returned for an earlier message about the same incident.
     pub reference: Option<Value>,
     /// Set when it goes to a subscriber instead of a channel.
@@ -48,7 +49,7 @@ pub enum Content {
     Notice(Box<Notice>, Circumstances),
     /// Somebody tests the channel at this time, ms.
     Test {
-        at: i64,
+        at: Timestamp,
     },
 }
 

@@ -4,30 +4,31 @@
 //! [`COLLECT_MS`] and sent as one message.
 
 use super::{Notice, NoticeCollected, NoticeKind};
+use crate::ids::IncidentId;
 use crate::notification::headline::headline;
 use crate::notification::limits::NOTICE_MEMBERS;
 use crate::severity::Severity;
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How many messages are sent at once.
 pub const AT_ONCE: usize = 5;
 /// The time in which these are counted, ms.
-pub const WITHIN_MS: i64 = 300_000;
+pub const WITHIN_MS: TimeDelta = TimeDelta::from_mins(5);
 /// How long the next ones are collected, ms.
-pub const COLLECT_MS: i64 = 60_000;
+pub const COLLECT_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// The messages that one recipient of a channel got within [`WITHIN_MS`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Lately {
     pub messages: usize,
     /// When the present collection ends.
-    pub collects_until: Option<i64>,
+    pub collects_until: Option<Timestamp>,
 }
 
 /// When a new notification is sent. `together`: how many that are not critical are created with it,
 /// including itself. If there are too many, they are collected at once.
-pub fn due(lately: Lately, together: usize, now: i64) -> i64 {
+pub fn due(lately: Lately, together: usize, now: Timestamp) -> Timestamp {
     match lately.collects_until.filter(|until| *until > now) {
         Some(until) => until,
         None if lately.messages < AT_ONCE && together <= AT_ONCE => now,
@@ -37,7 +38,7 @@ pub fn due(lately: Lately, together: usize, now: i64) -> i64 {
 
 /// One summary of `notices`, which are in the order of time.
 pub fn collected(notices: &[Notice]) -> Option<Notice> {
-    let mut newest: BTreeMap<Uuid, &Notice> = BTreeMap::new();
+    let mut newest: BTreeMap<IncidentId, &Notice> = BTreeMap::new();
     for notice in notices {
         newest.insert(notice.incident_id, notice);
     }
@@ -60,13 +61,14 @@ pub fn collected(notices: &[Notice]) -> Option<Notice> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ts;
 
     #[test]
     fn summary_has_the_severity_of_its_worst_open_incident() {
         let of = |number, kind, severity: &str| Notice {
-            incident_id: Uuid::from_u128(number),
+            incident_id: IncidentId::from_u128(number),
             severity: severity.to_owned(),
-            ..crate::notification::sample::notice(kind, 0)
+            ..crate::notification::sample::notice(kind, ts(0))
         };
         let severity =
             |notices: &[Notice]| collected(notices).and_then(|it| it.collected?.severity);
@@ -84,14 +86,21 @@ mod tests {
     fn five_go_at_once_and_the_rest_together() {
         let (mut lately, mut times) = (Lately::default(), Vec::new());
         for now in (0..70_000).step_by(10_000) {
-            let at = due(lately, 1, now);
-            match at == now {
+            let at = due(lately, 1, ts(now));
+            match at == ts(now) {
                 true => lately.messages += 1,
                 false => lately.collects_until = Some(at),
             }
             times.push(at);
         }
-        assert_eq!(times, [0, 10_000, 20_000, 30_000, 40_000, 110_000, 110_000]);
-        assert_eq!(due(Lately::default(), 200, 0), COLLECT_MS, "none of hundreds goes alone");
+        assert_eq!(
+            times,
+            [ts(0), ts(10_000), ts(20_000), ts(30_000), ts(40_000), ts(110_000), ts(110_000)]
+        );
+        assert_eq!(
+            due(Lately::default(), 200, ts(0)),
+            ts(0) + COLLECT_MS,
+            "none of hundreds goes alone"
+        );
     }
 }

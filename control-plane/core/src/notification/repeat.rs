@@ -2,9 +2,9 @@
 
 use super::limits::{MONTH_DAYS, REPEATED_LONGEST_MS};
 use super::month_day::MonthDay;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::problem::FieldProblem;
-use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Weekday};
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 use serde::{Deserialize, Serialize};
@@ -12,10 +12,10 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 /// The end of a window that never ends, ms: the last moment of the year 9999.
-pub const NEVER: i64 = 253_402_300_799_999;
+pub const NEVER: Timestamp = Timestamp::from_millis(253_402_300_799_999);
 
 /// A window begins again within this time, ms: five weeks, and a day for clock changes.
-pub const NEXT_WITHIN_MS: i64 = 36 * 86_400_000;
+pub const NEXT_WITHIN_MS: TimeDelta = TimeDelta::from_days(36);
 
 /// Part of the program, so that every host knows the same zones.
 static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
@@ -79,16 +79,16 @@ pub struct Repeats {
     pub time_zone: String,
     /// The first ms at which it is over for good.
     #[serde(skip, default = "never")]
-    pub until: i64,
+    pub until: Timestamp,
 }
 
-fn never() -> i64 {
+fn never() -> Timestamp {
     NEVER
 }
 
 impl Repeats {
     /// Every rule that it breaks. `first` is its first occurrence.
-    pub fn check(&self, first: &Range<i64>) -> Vec<FieldProblem> {
+    pub fn check(&self, first: &Range<Timestamp>) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if zone(&self.time_zone).is_none() {
             problems.push(FieldProblem::new("repeats.time_zone", ZONE_RULE));
@@ -103,7 +103,7 @@ impl Repeats {
                 format!("must be at most {MONTH_DAYS} days"),
             ));
         }
-        if first.end.saturating_sub(first.start) > REPEATED_LONGEST_MS {
+        if first.end.saturating_since(first.start) > REPEATED_LONGEST_MS {
             let rule = "must be within 7 days of starts_at if it repeats";
             problems.push(FieldProblem::new("ends_at", rule));
         }
@@ -114,18 +114,24 @@ impl Repeats {
     }
 
     /// Its occurrences that touch `range`, in order and in full. `first` gives the local times.
-    pub fn times(&self, first: &Range<i64>, range: &Range<i64>) -> Vec<Range<i64>> {
+    pub fn times(
+        &self,
+        first: &Range<Timestamp>,
+        range: &Range<Timestamp>,
+    ) -> Vec<Range<Timestamp>> {
         self.all(first, range).unwrap_or_default()
     }
 
     /// The time to store for a window that is created at `now`: its first occurrence that is not
     /// over. If a clock change moves that one, `asked` stays, because it gives all later local times.
-    pub fn first(&self, asked: &Range<i64>, now: i64) -> Option<Range<i64>> {
+    pub fn first(&self, asked: &Range<Timestamp>, now: Timestamp) -> Option<Range<Timestamp>> {
         let (from, zone) = (now.max(asked.start), zone(&self.time_zone)?);
         let endless = Self { until: NEVER, ..self.clone() };
         let first = endless.times(asked, &(from..from + NEXT_WITHIN_MS)).into_iter().next();
         let first = first.filter(|first| first.start < self.until)?;
-        let clock = |at: i64| Some(zone.to_datetime(Timestamp::from_millisecond(at).ok()?).time());
+        let clock = |at: Timestamp| {
+            Some(zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).time())
+        };
         let is_moved =
             clock(first.start) != clock(asked.start) || clock(first.end) != clock(asked.end);
         Some(if is_moved { asked.clone() } else { first })
@@ -137,10 +143,18 @@ impl Repeats {
     }
 
     /// `None` for what [`Self::check`] refuses.
-    fn all(&self, first: &Range<i64>, range: &Range<i64>) -> Option<Vec<Range<i64>>> {
+    fn all(
+        &self,
+        first: &Range<Timestamp>,
+        range: &Range<Timestamp>,
+    ) -> Option<Vec<Range<Timestamp>>> {
         let zone = zone(&self.time_zone)?;
-        let local = |at: i64| Some(zone.to_datetime(Timestamp::from_millisecond(at).ok()?));
-        let absolute = |at: DateTime| Some(zone.to_timestamp(at).ok()?.as_millisecond());
+        let local = |at: Timestamp| {
+            Some(zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?))
+        };
+        let absolute = |at: DateTime| {
+            Some(Timestamp::from_millis(zone.to_timestamp(at).ok()?.as_millisecond()))
+        };
         let (begins, ends) = (local(first.start)?, local(first.end)?);
         let lasts = ends.duration_since(begins);
         let over = range.end.min(self.until);
@@ -171,9 +185,10 @@ impl Repeats {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::{ms, ts};
 
-    fn at(text: &str) -> i64 {
-        text.parse::<Timestamp>().expect("a time").as_millisecond()
+    fn at(text: &str) -> Timestamp {
+        ts(text.parse::<jiff::Timestamp>().expect("a time").as_millisecond())
     }
 
     fn sundays() -> Repeats {
@@ -192,14 +207,18 @@ mod tests {
             sundays().times(&first, &(at("2026-10-01T00:00:00Z")..at("2026-11-02T00:00:00Z")));
         let starts: Vec<String> = seen
             .iter()
-            .map(|time| Timestamp::from_millisecond(time.start).expect("a time").to_string())
+            .map(|time| {
+                jiff::Timestamp::from_millisecond(time.start.as_millis())
+                    .expect("a time")
+                    .to_string()
+            })
             .collect();
         // 4 o'clock in Berlin, which is an hour later by UTC from 25 October on.
         assert_eq!(
             starts,
             ["2026-10-18T02:00:00Z", "2026-10-25T03:00:00Z", "2026-11-01T03:00:00Z"]
         );
-        assert!(seen.iter().all(|time| time.end - time.start == 2 * 3_600_000));
+        assert!(seen.iter().all(|time| time.end - time.start == ms(2 * 3_600_000)));
     }
 
     #[test]
@@ -208,7 +227,7 @@ mod tests {
         let weekends =
             Repeats { on: vec![Day::Friday], until: at("2026-06-13T00:00:00Z"), ..sundays() };
         let now = at("2026-06-07T12:00:00Z");
-        assert_eq!(weekends.times(&first, &(now..now + 1)), std::slice::from_ref(&first));
+        assert_eq!(weekends.times(&first, &(now..now + ms(1))), std::slice::from_ref(&first));
         let later = weekends.times(&first, &(at("2026-06-09T00:00:00Z")..NEVER));
         let last = at("2026-06-12T20:00:00Z")..at("2026-06-13T00:00:00Z");
         assert_eq!(later, Vec::from([last]));
@@ -216,10 +235,10 @@ mod tests {
 
     #[test]
     fn what_cannot_repeat_is_named() {
-        let first = 0..REPEATED_LONGEST_MS + 1;
-        let wrong = Repeats { time_zone: "Berlin".into(), until: 0, ..sundays() };
+        let first = ts(0)..ts(0) + REPEATED_LONGEST_MS + ms(1);
+        let wrong = Repeats { time_zone: "Berlin".into(), until: ts(0), ..sundays() };
         let fields: Vec<String> = wrong.check(&first).into_iter().map(|one| one.field).collect();
         assert_eq!(fields, ["repeats.time_zone", "ends_at", "repeats.until"]);
-        assert!(wrong.times(&first, &(0..NEVER)).is_empty());
+        assert!(wrong.times(&first, &(ts(0)..NEVER)).is_empty());
     }
 }

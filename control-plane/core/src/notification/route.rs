@@ -17,6 +17,7 @@ use super::limits::ROUTE_CHANNELS;
 use crate::correlation::{Scope, Verdict};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
+use crate::time::Timestamp;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -158,12 +159,12 @@ impl Route {
     }
 
     /// Since when it has applied without a break. `None`: `now` is outside its hours.
-    pub fn applies_since(&self, now: i64) -> Option<i64> {
-        if self.hours.is_empty() { Some(i64::MIN) } else { hours::since(&self.hours, now) }
+    pub fn applies_since(&self, now: Timestamp) -> Option<Timestamp> {
+        if self.hours.is_empty() { Some(Timestamp::MIN) } else { hours::since(&self.hours, now) }
     }
 
     /// The next time after `now` at which its hours may begin or end.
-    pub fn next_change(&self, now: i64) -> Option<i64> {
+    pub fn next_change(&self, now: Timestamp) -> Option<Timestamp> {
         hours::next_change(&self.hours, now)
     }
 

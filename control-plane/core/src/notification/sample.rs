@@ -4,7 +4,9 @@ use super::{
     ChannelConfig, Circumstances, Content, Link, Notice, NoticeKind, NoticeRegion, NoticeSubject,
     Outgoing, Payload, Templates, compose,
 };
+use crate::ids::{DeliveryId, IncidentId};
 use crate::recovery::{EndFacts, EndKind};
+use crate::time::{TimeDelta, Timestamp};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -23,7 +25,7 @@ pub fn previews(
     config: &ChannelConfig,
     templates: &Templates,
     name: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Vec<Preview> {
     let events = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
     let preview = |event| {
@@ -40,7 +42,7 @@ pub fn previews(
 }
 
 /// A message about the invented incident.
-pub(super) fn outgoing(kind: NoticeKind, now: i64) -> Outgoing {
+pub(super) fn outgoing(kind: NoticeKind, now: Timestamp) -> Outgoing {
     let notice = notice(kind, now);
     let circumstances = Circumstances { made_at: now, now, replayed: false, standing: None };
     let mut message = compose(&notice, None, &circumstances);
@@ -50,7 +52,7 @@ pub(super) fn outgoing(kind: NoticeKind, now: i64) -> Outgoing {
         message.actions = vec![action("Acknowledge", "acknowledge"), action("Silence", "silence")];
     }
     Outgoing {
-        id: Uuid::nil(),
+        id: DeliveryId::nil(),
         channel_name: String::new(),
         recipient: String::new(),
         message,
@@ -62,7 +64,7 @@ pub(super) fn outgoing(kind: NoticeKind, now: i64) -> Outgoing {
     }
 }
 
-pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
+pub(super) fn notice(kind: NoticeKind, now: Timestamp) -> Notice {
     let is_over = kind == NoticeKind::Resolved;
     let failing = if kind == NoticeKind::Opened { 2 } else { 3 };
     let region = |(index, name): (usize, &str)| {
@@ -70,7 +72,7 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
         NoticeRegion {
             region: name.to_owned(),
             state: if is_down { "down" } else { "up" }.to_owned(),
-            since_ms: Some(now.saturating_sub(90_000)),
+            since_ms: Some(now.saturating_sub(TimeDelta::from_secs(90))),
             reason: is_down.then(|| "status".to_owned()),
             message: is_down.then(|| "answered 503, expected 200-299".to_owned()),
             failure: None,
@@ -82,7 +84,7 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
     };
     Notice {
         kind,
-        incident_id: Uuid::nil(),
+        incident_id: IncidentId::nil(),
         event_number: 1,
         subject: NoticeSubject {
             kind: "monitor".to_owned(),
@@ -97,8 +99,8 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
         summary,
         cause: Some("status".to_owned()),
         regions: ["eu-west", "us-east", "ap-south"].into_iter().enumerate().map(region).collect(),
-        started_at_ms: now.saturating_sub(90_000),
-        opened_at_ms: now.saturating_sub(85_000),
+        started_at_ms: now.saturating_sub(TimeDelta::from_secs(90)),
+        opened_at_ms: now.saturating_sub(TimeDelta::from_secs(85)),
         resolved_at_ms: is_over.then_some(now),
         end: is_over.then(|| EndFacts { kind: EndKind::Recovered, reason: None }.into()),
         recovered_at_ms: None,

@@ -6,12 +6,13 @@
 use super::labels::{self, ANY, Labels};
 use super::limits::{SUPPRESSION_LONGEST_MS, SUPPRESSION_MONITORS, SUPPRESSION_TEXT_CHARS};
 use super::route::{Facts, repeated};
+use crate::ids::{IncidentId, SuppressionId};
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 /// What is suppressed. Both fields must match, and one of them must be set.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,21 +66,21 @@ impl Matchers {
 /// A silence or a maintenance window.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Suppression {
-    pub id: Uuid,
+    pub id: SuppressionId,
     pub kind: SuppressionKind,
     /// The comment of a silence, the name of a maintenance window.
     pub text: String,
     pub matchers: Matchers,
     /// It also covers this incident of any subject, and the group that the incident leads.
-    pub incident_id: Option<Uuid>,
-    pub starts_at: i64,
+    pub incident_id: Option<IncidentId>,
+    pub starts_at: Timestamp,
     /// The first ms at which it is over.
-    pub ends_at: i64,
+    pub ends_at: Timestamp,
 }
 
 impl Suppression {
     /// Every rule that it breaks at `now`.
-    pub fn check(&self, now: i64) -> Vec<FieldProblem> {
+    pub fn check(&self, now: Timestamp) -> Vec<FieldProblem> {
         let field = match self.kind {
             SuppressionKind::Silence => "comment",
             SuppressionKind::Maintenance => "name",
@@ -96,13 +97,21 @@ impl Suppression {
     }
 }
 
-fn check_times(starts_at: i64, ends_at: i64, now: i64, problems: &mut Vec<FieldProblem>) {
+fn check_times(
+    starts_at: Timestamp,
+    ends_at: Timestamp,
+    now: Timestamp,
+    problems: &mut Vec<FieldProblem>,
+) {
     let rule = if ends_at <= starts_at {
         "must be after starts_at".to_owned()
     } else if ends_at <= now {
         "must be in the future".to_owned()
-    } else if ends_at.saturating_sub(starts_at) > SUPPRESSION_LONGEST_MS {
-        format!("must be within {} days of starts_at", SUPPRESSION_LONGEST_MS / 86_400_000)
+    } else if ends_at.saturating_since(starts_at) > SUPPRESSION_LONGEST_MS {
+        format!(
+            "must be within {} days of starts_at",
+            SUPPRESSION_LONGEST_MS / TimeDelta::from_days(1)
+        )
     } else {
         return;
     };
@@ -132,9 +141,9 @@ words!(SuppressionKind, "kind of hold", Silence = "silence", Maintenance = "main
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ActiveSuppression {
     /// When the notification is checked again.
-    pub until: i64,
+    pub until: Timestamp,
     pub kind: SuppressionKind,
-    pub id: Uuid,
+    pub id: SuppressionId,
     /// A window's name, a silence's comment.
     pub name: String,
 }
@@ -144,7 +153,7 @@ pub struct ActiveSuppression {
 pub fn matching_suppression(
     suppressions: &[Suppression],
     facts: &Facts,
-    now: i64,
+    now: Timestamp,
 ) -> Option<ActiveSuppression> {
     incident_suppression(suppressions, facts, &[], now)
 }
@@ -153,8 +162,8 @@ pub fn matching_suppression(
 pub fn incident_suppression(
     suppressions: &[Suppression],
     facts: &Facts,
-    ids: &[Uuid],
-    now: i64,
+    ids: &[IncidentId],
+    now: Timestamp,
 ) -> Option<ActiveSuppression> {
     let active = suppressions.iter().filter(|one| one.starts_at <= now && now < one.ends_at);
     let matching = active.filter(|one| {

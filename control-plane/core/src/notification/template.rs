@@ -10,6 +10,7 @@ use super::headline::{extent, lasted};
 use super::limits::TEMPLATE_CHARS;
 use super::message::{clean, span};
 use super::{Content, Notice, NoticeKind, Outgoing, sample};
+use crate::time::Timestamp;
 use crate::time_text::utc;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -104,7 +105,7 @@ fn failing(notice: &Notice) -> String {
 
 /// A value for every placeholder that exists.
 fn known() -> Value {
-    values(&sample::outgoing(NoticeKind::Resolved, 0))
+    values(&sample::outgoing(NoticeKind::Resolved, Timestamp::UNIX_EPOCH))
 }
 
 /// Why `template` is not valid JSON with placeholders. `None` if it is.
@@ -203,9 +204,10 @@ fn unknown(name: &str, values: &Value) -> String {
 mod tests {
     use super::*;
     use crate::notification::Message;
+    use crate::time::units::ts;
 
     fn written(title: &str, text: &str, change: impl Fn(&mut Notice)) -> Message {
-        let mut outgoing = sample::outgoing(NoticeKind::Opened, 0);
+        let mut outgoing = sample::outgoing(NoticeKind::Opened, ts(0));
         if let Content::Notice(notice, _) = &mut outgoing.content {
             change(notice);
         }
@@ -230,7 +232,7 @@ mod tests {
 
     #[test]
     fn one_that_gives_nothing_leaves_the_usual_words() {
-        let usual = sample::outgoing(NoticeKind::Opened, 0).message;
+        let usual = sample::outgoing(NoticeKind::Opened, ts(0)).message;
         let message = written("{{until}}", " {{group.title}} ", |_| {});
         assert_eq!(message, usual);
     }

@@ -1,6 +1,7 @@
 //! The error budget: how much bad time an objective allows.
 
 use super::Target;
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{State, TimeSpent, Timeline};
 use crate::words::words;
 use std::ops::Range;
@@ -34,14 +35,22 @@ pub struct Budget {
 }
 
 impl Budget {
-    pub fn of(timeline: &Timeline, target: Target, window: &Range<i64>, now: i64) -> Self {
+    pub fn of(
+        timeline: &Timeline,
+        target: Target,
+        window: &Range<Timestamp>,
+        now: Timestamp,
+    ) -> Self {
         let time = timeline.spent(window.start..window.end.min(now));
-        Self { time, allowed_ms: target.allowed(time.known() + (window.end - now).max(0)) }
+        Self {
+            time,
+            allowed_ms: target.allowed(time.known() + (window.end - now).max(TimeDelta::ZERO)),
+        }
     }
 
     pub fn status(&self) -> ObjectiveStatus {
-        match self.time.down as f64 <= self.allowed_ms {
-            _ if self.time.known() == 0 => ObjectiveStatus::Unknown,
+        match self.time.down.as_millis() as f64 <= self.allowed_ms {
+            _ if self.time.known() == TimeDelta::ZERO => ObjectiveStatus::Unknown,
             true => ObjectiveStatus::Met,
             false => ObjectiveStatus::Missed,
         }
@@ -63,17 +72,21 @@ impl Budget {
     }
 
     /// The share that was left at evenly spaced moments, from the first to the last one of `range`.
-    pub fn curve(&self, timeline: &Timeline, range: &Range<i64>) -> Vec<Option<f64>> {
+    pub fn curve(&self, timeline: &Timeline, range: &Range<Timestamp>) -> Vec<Option<f64>> {
         let moments =
             (0..=STEPS).map(|step| range.start + (range.end - range.start) * step / STEPS);
         moments
-            .map(|at| self.left_after(timeline.spent(range.start..at.max(range.start + 1))))
+            .map(|at| {
+                self.left_after(
+                    timeline.spent(range.start..at.max(range.start + TimeDelta::MILLISECOND)),
+                )
+            })
             .collect()
     }
 
     fn left_after(&self, time: TimeSpent) -> Option<f64> {
-        let left = (self.allowed_ms - time.down as f64) * 1e6 / self.allowed_ms;
-        let left = if time.down == 0 { 1.0 } else { left.floor() / 1e6 };
-        (time.known() > 0).then_some(left)
+        let left = (self.allowed_ms - time.down.as_millis() as f64) * 1e6 / self.allowed_ms;
+        let left = if time.down == TimeDelta::ZERO { 1.0 } else { left.floor() / 1e6 };
+        (time.known() > TimeDelta::ZERO).then_some(left)
     }
 }

@@ -5,26 +5,27 @@
 
 use super::Target;
 use crate::severity::Severity;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 use crate::uptime::{State, Timeline};
 
-const HOUR_MS: i64 = 3_600_000;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 /// How far back the rules look, ms.
-pub const LOOK_BACK_MS: i64 = 72 * HOUR_MS;
+pub const LOOK_BACK_MS: TimeDelta = TimeDelta::from_hours(72);
 /// Fewer scattered slow checks in a rule's window are chance, and wake nobody.
 const SCATTERED_CHECKS: usize = 10;
 
 /// A burn rate that is too high for this long.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct BurnRule {
-    pub window_ms: i64,
+    pub window_ms: TimeDelta,
     rate: f64,
     pub severity: Severity,
 }
 
 impl BurnRule {
     /// This window must agree, so that an alert ends soon after its cause.
-    fn short_window_ms(self) -> i64 {
+    fn short_window_ms(self) -> TimeDelta {
         self.window_ms / 12
     }
 
@@ -37,17 +38,23 @@ impl BurnRule {
 /// The most urgent one comes first.
 pub const RULES: [BurnRule; 4] = [
     BurnRule { window_ms: HOUR_MS, rate: 14.4, severity: Severity::Critical },
-    BurnRule { window_ms: 6 * HOUR_MS, rate: 6.0, severity: Severity::Critical },
-    BurnRule { window_ms: 24 * HOUR_MS, rate: 3.0, severity: Severity::Warning },
+    BurnRule { window_ms: TimeDelta::from_hours(6), rate: 6.0, severity: Severity::Critical },
+    BurnRule { window_ms: TimeDelta::from_hours(24), rate: 3.0, severity: Severity::Warning },
     BurnRule { window_ms: LOOK_BACK_MS, rate: 1.0, severity: Severity::Warning },
 ];
 
 /// The burn rate of the last `window_ms`. `None` without data.
 ///
 /// It divides by the whole window, so that the first minutes of a monitor give no huge rate.
-pub fn rate(timeline: &Timeline, target: Target, window_ms: i64, now: i64) -> Option<f64> {
+pub fn rate(
+    timeline: &Timeline,
+    target: Target,
+    window_ms: TimeDelta,
+    now: Timestamp,
+) -> Option<f64> {
     let time = timeline.spent(now - window_ms..now);
-    (time.known() > 0).then(|| time.down as f64 / target.allowed(window_ms))
+    (time.known() > TimeDelta::ZERO)
+        .then(|| time.down.as_millis() as f64 / target.allowed(window_ms))
 }
 
 /// The recent past of an objective's monitors. `Degraded` is the time of scattered slow checks.
@@ -66,8 +73,8 @@ pub struct Burn {
     pub rule: BurnRule,
     pub rate: f64,
     /// The bad time within the rule's window, and its start.
-    pub bad_ms: i64,
-    pub since: i64,
+    pub bad_ms: TimeDelta,
+    pub since: Timestamp,
 }
 
 impl RecentPast {
@@ -80,13 +87,13 @@ impl RecentPast {
         }
     }
 
-    pub(super) fn has_bad_time(&self, now: i64) -> bool {
+    pub(super) fn has_bad_time(&self, now: Timestamp) -> bool {
         let time = self.unnotified.spent(now - LOOK_BACK_MS..now);
-        time.down + time.degraded > 0
+        time.down + time.degraded > TimeDelta::ZERO
     }
 
     /// The most urgent rule that is broken.
-    pub fn burn(&self, target: Target, now: i64) -> Option<Burn> {
+    pub fn burn(&self, target: Target, now: Timestamp) -> Option<Burn> {
         RULES.into_iter().find_map(|rule| {
             let window = now - rule.window_ms..now;
             // A known outage wakes nobody twice. That outages repeat is worth a warning.

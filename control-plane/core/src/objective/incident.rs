@@ -3,13 +3,14 @@
 use super::burn::Burn;
 use super::{Budget, ObjectivePast, ObjectiveSpec};
 use crate::correlation::Verdict;
+use crate::ids::ChannelId;
 use crate::incident::{Closing, Condition, Details, Failure, Open};
 use crate::recovery::{Ending, Proof};
 use crate::severity::Severity;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 use crate::uptime::State;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// The cause of such an incident.
 pub const CAUSE: &str = "budget_burn";
@@ -18,9 +19,9 @@ const REASON: &str = "burn rates count the time that was bad by the quorum";
 /// The condition of an objective. `spared`: the channels that know all of its bad time as outages.
 pub fn condition(
     (spec, budget): (&ObjectiveSpec, &Budget),
-    (past, spared): (&ObjectivePast, &BTreeSet<Uuid>),
+    (past, spared): (&ObjectivePast, &BTreeSet<ChannelId>),
     open: Option<&Open>,
-    now: i64,
+    now: Timestamp,
 ) -> Condition {
     let closing = |news: &str| closing(&spec.name, open, news);
     if !spec.alerts {
@@ -29,7 +30,7 @@ pub fn condition(
     if past.has_open_outage {
         return Condition::Unseen;
     }
-    if past.recent.all.at(now - 1) == State::Unchecked {
+    if past.recent.all.at(now - TimeDelta::MILLISECOND) == State::Unchecked {
         return closing("has no monitor that is checked").because(Ending::Unobserved);
     }
     if let Some(burn) = past.recent.burn(spec.target, now) {
@@ -48,7 +49,8 @@ pub fn condition(
         return closing("no longer checks a monitor that used its error budget")
             .because(Ending::Unobserved);
     }
-    let good_at = (past.unsuppressed.all.at(now - 1) == State::Up).then_some(now - 1);
+    let good_at = (past.unsuppressed.all.at(now - TimeDelta::MILLISECOND) == State::Up)
+        .then_some(now - TimeDelta::MILLISECOND);
     closing(&format!("has stopped using its error budget too fast. {}", rest(budget)))
         .if_proven(Proof::after(good_at, open.started_at, now))
 }

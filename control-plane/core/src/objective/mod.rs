@@ -27,6 +27,7 @@ use crate::notification::suppression::line_problem;
 use crate::notification::{Labels, check_time_zone};
 use crate::selection::Selection;
 use crate::status_page::TITLE_CHARS;
+use crate::time::Timestamp;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
@@ -86,7 +87,7 @@ impl ObjectiveSpec {
     }
 
     /// Its window at `now`. That of a month ends in the future.
-    pub fn range(&self, now: i64) -> Range<i64> {
+    pub fn range(&self, now: Timestamp) -> Range<Timestamp> {
         self.window.range(&Calendar::new(self.time_zone.as_deref()), now)
     }
 

@@ -2,11 +2,12 @@
 
 use super::ObjectiveSpec;
 use super::burn::RecentPast;
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorPast, OutageIncident, State, Timeline};
 use std::ops::Range;
 
 /// A monitor has recovered when it has been good for the shortest window of a burn rate, ms.
-const RECOVERED_MS: i64 = 300_000;
+const RECOVERED_MS: TimeDelta = TimeDelta::from_mins(5);
 
 /// The past of one monitor of an objective.
 #[derive(Debug, Clone, Default)]
@@ -15,9 +16,9 @@ pub struct MemberPast {
     /// Its slow times, if the objective is about latency (`slow.rs`).
     pub slow: Option<Timeline>,
     /// When the objective selected it.
-    pub selected: Vec<Range<i64>>,
+    pub selected: Vec<Range<Timestamp>>,
     /// Its recent silences and maintenance windows.
-    pub suppressed: Vec<Range<i64>>,
+    pub suppressed: Vec<Range<Timestamp>>,
     /// Its recent outages.
     pub incidents: Vec<OutageIncident>,
 }
@@ -34,7 +35,7 @@ pub struct ObjectivePast {
     /// A monitor is down, and the channels know that or are about to.
     pub has_open_outage: bool,
     /// When it last lost a monitor that was bad: by a pause, a deletion or another label.
-    pub lost_failure_at: Option<i64>,
+    pub lost_failure_at: Option<Timestamp>,
     /// The monitors that it selects at the end, and those of them without data.
     pub monitors: usize,
     pub monitors_without_data: usize,
@@ -42,7 +43,7 @@ pub struct ObjectivePast {
 
 impl ObjectivePast {
     /// The past that one monitor gives, up to `end`.
-    pub fn of(spec: &ObjectiveSpec, member: MemberPast, end: i64) -> Self {
+    pub fn of(spec: &ObjectiveSpec, member: MemberPast, end: Timestamp) -> Self {
         let MemberPast { mut past, slow, selected, suppressed, incidents } = member;
         if spec.count_maintenance {
             past.maintenance.clear();
@@ -53,7 +54,7 @@ impl ObjectivePast {
         // Corrected time needs no alert. `Unknown` lets the other monitors decide.
         let corrections = Vec::from_iter(past.corrections.iter().map(|it| it.time.clone()));
         let record = past.record.covered(&corrections, State::Unknown).within(&selected);
-        let without = |hidden: &[Range<i64>]| {
+        let without = |hidden: &[Range<Timestamp>]| {
             let all = record.covered(hidden, State::Unknown);
             RecentPast {
                 unnotified: all.covered(&notified, State::Unknown),
@@ -62,9 +63,14 @@ impl ObjectivePast {
             }
         };
         let recent = without(&suppressed);
-        let is_now = |times: &[Range<i64>]| times.iter().any(|time| time.contains(&(end - 1)));
+        let is_now = |times: &[Range<Timestamp>]| {
+            times.iter().any(|time| time.contains(&(end - TimeDelta::MILLISECOND)))
+        };
         let is_selected = is_now(&selected);
-        let has_data = matches!(past.record.at(end - 1), State::Up | State::Degraded | State::Down);
+        let has_data = matches!(
+            past.record.at(end - TimeDelta::MILLISECOND),
+            State::Up | State::Degraded | State::Down
+        );
         let [corrected, measured] = [past.corrected(), past.measured()]
             .map(|it| it.replaced(State::Degraded, State::Down).within(&selected));
         Self {
@@ -82,7 +88,7 @@ impl ObjectivePast {
     }
 
     /// Whether it is news for the channels in question.
-    pub fn alerts(&self, spec: &ObjectiveSpec, now: i64) -> bool {
+    pub fn alerts(&self, spec: &ObjectiveSpec, now: Timestamp) -> bool {
         !self.has_open_outage && self.recent.burn(spec.target, now).is_some()
     }
 
@@ -102,9 +108,10 @@ impl ObjectivePast {
 }
 
 /// When the record ended, if it has not been good for long by then.
-fn lost_failure_at(record: &Timeline, end: i64) -> Option<i64> {
-    let (unchecked, _) =
-        record.spans(end - 1..end).find(|(_, state)| *state == State::Unchecked)?;
+fn lost_failure_at(record: &Timeline, end: Timestamp) -> Option<Timestamp> {
+    let (unchecked, _) = record
+        .spans(end - TimeDelta::MILLISECOND..end)
+        .find(|(_, state)| *state == State::Unchecked)?;
     let mut last = record.spans(unchecked.start - RECOVERED_MS..unchecked.start);
     last.any(|(_, state)| state > State::Up).then_some(unchecked.start)
 }

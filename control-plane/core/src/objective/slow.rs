@@ -5,30 +5,31 @@
 
 use crate::correlation::Thresholds;
 use crate::latency::Timing;
+use crate::time::{Micros, TimeDelta, Timestamp};
 use crate::uptime::{State, Timeline, overlap};
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use std::cmp::Reverse;
 use std::ops::Range;
 
 /// A streak is followed at most this far beyond the ends of a day, ms.
-const LONGEST_MARGIN_MS: i64 = 7 * 86_400_000;
+const LONGEST_MARGIN_MS: TimeDelta = TimeDelta::from_days(7);
 /// The regions' shares of scattered slow checks are compared within blocks of this length, ms.
-const BLOCK_MS: i64 = 6 * 3_600_000;
+const BLOCK_MS: TimeDelta = TimeDelta::from_hours(6);
 /// A streak of this many checks is not scattered. It counts only while a quorum has one.
 const LASTING_CHECKS: i64 = 8;
 
 /// The policy of a monitor, from a time on.
 #[derive(Debug, Clone, Copy)]
 pub struct SlowPolicy {
-    since: i64,
-    interval_ms: i64,
+    since: Timestamp,
+    interval_ms: TimeDelta,
     thresholds: Thresholds,
     quorum: Quorum,
 }
 
 impl SlowPolicy {
-    pub fn of(spec: &MonitorSpec, since: i64) -> Self {
-        let interval_ms = i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX);
+    pub fn of(spec: &MonitorSpec, since: Timestamp) -> Self {
+        let interval_ms = TimeDelta::from_std(spec.interval.0);
         Self { since, interval_ms, thresholds: Thresholds::of(spec), quorum: spec.policy.quorum }
     }
 
@@ -41,27 +42,27 @@ impl SlowPolicy {
 /// When checks count as slow.
 #[derive(Debug)]
 pub struct SlowRule {
-    limit_us: i64,
+    limit_us: Micros,
     policies: Vec<SlowPolicy>,
 }
 
 impl SlowRule {
     /// `policies` are in order. Returns `None` without any.
-    pub fn new(limit_ms: i64, policies: Vec<SlowPolicy>) -> Option<Self> {
-        (!policies.is_empty()).then_some(Self { limit_us: limit_ms * 1_000, policies })
+    pub fn new(limit_ms: TimeDelta, policies: Vec<SlowPolicy>) -> Option<Self> {
+        (!policies.is_empty()).then_some(Self { limit_us: limit_ms.to_micros(), policies })
     }
 
     /// How far the checks that decide about a moment can be from it, ms.
-    pub fn margin_ms(&self) -> i64 {
+    pub fn margin_ms(&self) -> TimeDelta {
         let margin =
             |it: &SlowPolicy| it.thresholds.stale_after_ms.saturating_mul(it.streak() as i64);
-        self.policies.iter().map(margin).max().unwrap_or(0).min(LONGEST_MARGIN_MS)
+        self.policies.iter().map(margin).max().unwrap_or(TimeDelta::ZERO).min(LONGEST_MARGIN_MS)
     }
 
     /// A region is slow from a slow check to the next fast one. A failed check
     /// neither adds to a streak nor ends it, because the record judges failures.
-    pub fn region(&self, checks: &[Timing], now: i64) -> Timeline {
-        let is_fresh = |check: &Timing, at: i64| {
+    pub fn region(&self, checks: &[Timing], now: Timestamp) -> Timeline {
+        let is_fresh = |check: &Timing, at: Timestamp| {
             at - check.due_at <= self.policy(check.due_at).thresholds.stale_after_ms
         };
         let is_slow = |check: &&Timing| check.duration_us.is_some_and(|us| us > self.limit_us);
@@ -89,9 +90,12 @@ impl SlowRule {
     }
 
     /// The slow times of a monitor within `range`, from those of its regions.
-    pub fn monitor(&self, regions: Vec<Timeline>, range: &Range<i64>) -> Timeline {
-        let starts = range.start.div_euclid(BLOCK_MS)..=(range.end - 1).div_euclid(BLOCK_MS);
-        let blocks = starts.map(|it| overlap(&(it * BLOCK_MS..(it + 1) * BLOCK_MS), range));
+    pub fn monitor(&self, regions: Vec<Timeline>, range: &Range<Timestamp>) -> Timeline {
+        let starts = range.start.div_euclid(BLOCK_MS)
+            ..=(range.end - TimeDelta::MILLISECOND).div_euclid(BLOCK_MS);
+        let blocks = starts
+            .map(|index| Timestamp::UNIX_EPOCH + index * BLOCK_MS)
+            .map(|start| overlap(&(start..start + BLOCK_MS), range));
         let scattered = Vec::from_iter(blocks.flat_map(|block| self.scattered(&regions, block)));
         let scattered = Timeline::during(&scattered, State::Degraded);
         self.streaks(regions).zip(&scattered, |own, scattered| match own {
@@ -102,16 +106,16 @@ impl SlowRule {
 
     /// Scattered slow checks seldom overlap in a quorum of regions. So those of the region count
     /// that completes the quorum, the slowest first.
-    fn scattered(&self, regions: &[Timeline], block: Range<i64>) -> Vec<Range<i64>> {
+    fn scattered(&self, regions: &[Timeline], block: Range<Timestamp>) -> Vec<Range<Timestamp>> {
         let times = regions.iter().map(|region| (region, region.spent(block.clone())));
-        let mut voters = Vec::from_iter(times.filter(|(_, time)| time.known() > 0));
+        let mut voters = Vec::from_iter(times.filter(|(_, time)| time.known() > TimeDelta::ZERO));
         voters.sort_by_key(|(_, time)| Reverse(time.down + time.degraded));
-        let policy = self.policy(block.end - 1);
+        let policy = self.policy(block.end - TimeDelta::MILLISECOND);
         let needed = policy.quorum.votes(u32::try_from(voters.len()).unwrap_or(u32::MAX));
         let Some((region, _)) = voters.get(needed.saturating_sub(1) as usize) else {
             return Vec::new();
         };
-        let is_scattered = |(span, state): &(Range<i64>, State)| match state {
+        let is_scattered = |(span, state): &(Range<Timestamp>, State)| match state {
             State::Down => {
                 span.end - span.start < policy.interval_ms.saturating_mul(LASTING_CHECKS)
             }
@@ -136,7 +140,7 @@ impl SlowRule {
         })
     }
 
-    fn policy(&self, at: i64) -> &SlowPolicy {
+    fn policy(&self, at: Timestamp) -> &SlowPolicy {
         &self.policies[self.policies.partition_point(|it| it.since <= at).saturating_sub(1)]
     }
 }

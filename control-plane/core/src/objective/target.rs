@@ -1,5 +1,6 @@
 //! The target of an objective, in whole millionths, so that comparisons are exact.
 
+use crate::time::TimeDelta;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 
@@ -23,8 +24,8 @@ impl Target {
     }
 
     /// How much of `ms` may be bad, ms.
-    pub fn allowed(self, ms: i64) -> f64 {
-        (i128::from(ms) * i128::from(MILLION - self.0)) as f64 / 1e6
+    pub fn allowed(self, ms: TimeDelta) -> f64 {
+        (i128::from(ms.as_millis()) * i128::from(MILLION - self.0)) as f64 / 1e6
     }
 
     fn of_percent(percent: f64) -> Result<Self, InvalidTarget> {

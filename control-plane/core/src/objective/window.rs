@@ -1,6 +1,7 @@
 //! The time over which an objective is judged.
 
 use crate::calendar::{Calendar, CalendarUnit};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 use std::ops::{Range, RangeInclusive};
@@ -18,9 +19,9 @@ pub enum Window {
 }
 
 impl Window {
-    pub(super) fn range(self, calendar: &Calendar, now: i64) -> Range<i64> {
+    pub(super) fn range(self, calendar: &Calendar, now: Timestamp) -> Range<Timestamp> {
         match self {
-            Self::Rolling(length) => now.saturating_sub_unsigned(length.as_millis())..now,
+            Self::Rolling(length) => now.saturating_sub(TimeDelta::from_std(length.0))..now,
             Self::Month => calendar.period(CalendarUnit::Month, now),
         }
     }

@@ -2,14 +2,16 @@
 
 use super::{Candidate, Input, Parent, ParentState};
 use crate::correlation::Verdict;
+use crate::ids::IncidentId;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How far apart incidents of one cause begin at most, besides an interval, ms.
-const TOGETHER_MS: i64 = 60_000;
+const TOGETHER_MS: TimeDelta = TimeDelta::from_mins(1);
 /// The limit including the interval, ms.
-const TOGETHER_MOST_MS: i64 = 900_000;
+const TOGETHER_MOST_MS: TimeDelta = TimeDelta::from_mins(15);
 
 const BEFORE_UPGRADE: &str = "degraded or without data";
 
@@ -167,14 +169,14 @@ fn may_cause(parent: &Parent, candidate: &Candidate) -> bool {
 /// The addresses, networks and regions that several of `candidates` share. For each, how many
 /// incidents share it and when the first of them began. Only incidents that began together with the
 /// newest one count.
-pub fn shared(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, i64)> {
-    let mut found: BTreeMap<Cause, Vec<(i64, i64)>> = BTreeMap::new();
+pub fn shared(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestamp)> {
+    let mut found: BTreeMap<Cause, Vec<(Timestamp, TimeDelta)>> = BTreeMap::new();
     for candidate in candidates.iter().filter(|candidate| !candidate.resolved) {
         for cause in causes(candidate).into_iter().filter(is_wide) {
             found.entry(cause).or_default().push((candidate.started_at, candidate.interval_ms));
         }
     }
-    let newest_run = |(cause, mut starts): (Cause, Vec<(i64, i64)>)| {
+    let newest_run = |(cause, mut starts): (Cause, Vec<(Timestamp, TimeDelta)>)| {
         starts.sort_unstable();
         let newest = *starts.last()?;
         let mut run = starts.iter().filter(|start| together(**start, newest)).peekable();
@@ -192,7 +194,7 @@ fn is_wide(cause: &Cause) -> bool {
 
 /// Whether two incidents began close enough together to have one cause. Each has its start and its
 /// interval, ms.
-pub(super) fn together(a: (i64, i64), b: (i64, i64)) -> bool {
+pub(super) fn together(a: (Timestamp, TimeDelta), b: (Timestamp, TimeDelta)) -> bool {
     let apart = TOGETHER_MS.saturating_add(a.1.max(b.1)).min(TOGETHER_MOST_MS);
     (a.0 - b.0).abs() <= apart
 }
@@ -288,7 +290,7 @@ pub(super) fn is_likely_cause(input: &Input, cause: &Cause, failing: usize) -> b
     !is_wide(cause) || failing * 2 >= population
 }
 
-fn began(candidate: &Candidate) -> (i64, uuid::Uuid) {
+fn began(candidate: &Candidate) -> (Timestamp, IncidentId) {
     (candidate.started_at, candidate.incident_id)
 }
 

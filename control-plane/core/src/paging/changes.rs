@@ -1,11 +1,12 @@
 //! The changes that follow from a plan.
 
 use super::{Plan, StoredGroup, SuppressionReason};
+use crate::ids::{GroupId, IncidentId};
 use crate::incident::Announcement;
 use crate::notification::NoticeKind;
+use crate::time::Timestamp;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The changes to write in one transaction, in the order of the fields.
 #[derive(Debug, Default)]
@@ -13,36 +14,36 @@ pub struct PagingChanges {
     /// The plan that leads to these changes.
     pub plan: Plan,
     /// New groups by their lead. If the lead had such a group before, that is opened again.
-    pub formed: BTreeMap<Uuid, StoredGroup>,
+    pub formed: BTreeMap<IncidentId, StoredGroup>,
     /// Incidents that leave their group. They may enter another one.
-    pub leaves: Vec<Uuid>,
+    pub leaves: Vec<IncidentId>,
     pub memberships: Vec<Membership>,
     /// The incidents that are announced now.
-    pub announced: BTreeMap<Uuid, Announcement>,
+    pub announced: BTreeMap<IncidentId, Announcement>,
     /// Open groups that changed.
-    pub groups: BTreeMap<Uuid, StoredGroup>,
+    pub groups: BTreeMap<GroupId, StoredGroup>,
     pub notes: Vec<TimelineNote>,
     pub settled: Vec<SettledIntent>,
     pub postponed: Vec<PostponedIntent>,
     /// Notifications that are suppressed for a new reason.
     pub suppressed: Vec<SuppressedNotice>,
     /// The incidents whose alerts must be compared, by the group that they were in or join.
-    pub compared: BTreeMap<Option<Uuid>, BTreeSet<Uuid>>,
+    pub compared: BTreeMap<Option<GroupId>, BTreeSet<IncidentId>>,
     /// The evidence for the next message about each incident.
-    pub evidence: BTreeMap<Uuid, Value>,
+    pub evidence: BTreeMap<IncidentId, Value>,
 }
 
 /// Incidents that enter a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Membership {
-    pub group: Uuid,
-    pub incidents: Vec<Uuid>,
+    pub group: GroupId,
+    pub incidents: Vec<IncidentId>,
 }
 
 /// An event for an incident's timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TimelineNote {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     /// `paged`, `held` or `grouped`.
     pub kind: &'static str,
     pub summary: String,
@@ -52,7 +53,7 @@ pub struct TimelineNote {
 
 impl TimelineNote {
     pub(super) fn new(
-        incident_id: Uuid,
+        incident_id: IncidentId,
         kind: &'static str,
         summary: String,
         evidence: Value,
@@ -64,7 +65,7 @@ impl TimelineNote {
 /// An intent that is done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SettledIntent {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub event_number: i64,
     /// Why, in words.
     pub outcome: String,
@@ -98,9 +99,9 @@ pub enum Settlement {
 /// An intent that waits longer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PostponedIntent {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub event_number: i64,
-    pub due_at: i64,
+    pub due_at: Timestamp,
     /// Why, in words.
     pub reason: String,
 }
@@ -108,7 +109,7 @@ pub struct PostponedIntent {
 /// A notification that is suppressed or delayed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SuppressedNotice {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub kind: NoticeKind,
     pub why: String,
     /// Why it waits, and how many intents wait. `None`: nobody will be notified.

@@ -9,9 +9,10 @@
 
 use super::cause::{self, together};
 use super::{Candidate, Cause, Fold, Form, GroupRef, Input, Join, Plan, Send, SuppressedIntents};
+use crate::ids::IncidentId;
+use crate::time::Timestamp;
 use crate::words::words;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use uuid::Uuid;
 
 /// Which related incidents are part of the evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +52,7 @@ words!(
 #[derive(Debug)]
 pub struct EvidenceSelector<'a> {
     input: &'a Input,
-    by_incident: BTreeMap<Uuid, usize>,
+    by_incident: BTreeMap<IncidentId, usize>,
     by_name: BTreeMap<&'a str, Vec<usize>>,
     by_cause: BTreeMap<Cause, Vec<usize>>,
     /// By the name of the monitor that they depend on.
@@ -97,22 +98,22 @@ impl<'a> EvidenceSelector<'a> {
 
     /// The part that concerns an incident, with at most `limit` candidates, and how many related
     /// ones are left out.
-    pub fn of(&self, incident_id: Uuid, reach: Reach, limit: usize) -> (Input, usize) {
+    pub fn of(&self, incident_id: IncidentId, reach: Reach, limit: usize) -> (Input, usize) {
         let reached = self.reached(incident_id, reach);
         let left_out = reached.len().saturating_sub(limit);
         (self.part(reached.into_iter().take(limit).collect()), left_out)
     }
 
     /// An incident with what it depends on. All other candidates count as left out.
-    pub(super) fn alone(&self, incident_id: Uuid, limit: usize) -> (Input, usize) {
+    pub(super) fn alone(&self, incident_id: IncidentId, limit: usize) -> (Input, usize) {
         let (part, _) = self.of(incident_id, Reach::Parents, limit);
         let left_out = self.input.candidates.len() - part.candidates.len();
         (part, left_out)
     }
 
     /// The incidents that failed together when `form` was planned at `now`.
-    pub fn company(&self, form: &Form, now: i64) -> GroupEvidence {
-        let ids: BTreeSet<Uuid> = form.all().collect();
+    pub fn company(&self, form: &Form, now: Timestamp) -> GroupEvidence {
+        let ids: BTreeSet<IncidentId> = form.all().collect();
         let shared = self.by_cause.get(&form.cause).map(Vec::as_slice).unwrap_or_default();
         let candidate = |position: &usize| &self.input.candidates[*position];
         let notified = |one: &Candidate| one.paged && !one.resolved && one.waiting.is_empty();
@@ -145,7 +146,7 @@ impl<'a> EvidenceSelector<'a> {
     /// to `limit`.
     pub fn of_member(
         &self,
-        incident_id: Uuid,
+        incident_id: IncidentId,
         company: &GroupEvidence,
         limit: usize,
     ) -> (Input, usize) {
@@ -182,7 +183,7 @@ impl<'a> EvidenceSelector<'a> {
     }
 
     /// Positions of the related incidents, the nearest first.
-    fn reached(&self, incident_id: Uuid, reach: Reach) -> Vec<usize> {
+    fn reached(&self, incident_id: IncidentId, reach: Reach) -> Vec<usize> {
         let mut queue: VecDeque<usize> =
             self.by_incident.get(&incident_id).copied().into_iter().collect();
         let mut seen: BTreeSet<usize> = queue.iter().copied().collect();
@@ -215,12 +216,12 @@ impl<'a> EvidenceSelector<'a> {
 
 impl Plan {
     /// The part that is about an incident.
-    pub fn about(&self, incident_id: Uuid) -> Self {
+    pub fn about(&self, incident_id: IncidentId) -> Self {
         self.about_those(&|id| *id == incident_id)
     }
 
     /// The part that is about the incidents for which `is` holds.
-    pub fn about_those(&self, is: &dyn Fn(&Uuid) -> bool) -> Self {
+    pub fn about_those(&self, is: &dyn Fn(&IncidentId) -> bool) -> Self {
         fn only<T: Clone>(all: &[T], is: impl Fn(&T) -> bool) -> Vec<T> {
             all.iter().filter(|one| is(one)).cloned().collect()
         }
@@ -285,7 +286,7 @@ impl SuppressedIntents {
 
 impl Form {
     /// All members, including the lead.
-    pub fn all(&self) -> impl Iterator<Item = Uuid> {
+    pub fn all(&self) -> impl Iterator<Item = IncidentId> {
         self.members.iter().copied().chain([self.lead])
     }
 

@@ -8,18 +8,19 @@ use super::{
     Candidate, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot, Plan, Reach,
     RecipientResolver, Send, SuppressionReason,
 };
+use crate::ids::{GroupId, IncidentId};
 use crate::incident::Announcement;
 use crate::notification::NoticeKind;
+use crate::time::Timestamp;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// What the changes depend on, besides the snapshot and the plan.
 #[derive(Debug, Clone)]
 pub struct Surroundings<'a> {
     pub recipients: &'a RecipientResolver,
     /// Groups that an incident led before, by the lead and whether they had low priority.
-    pub former: BTreeMap<(Uuid, bool), Uuid>,
+    pub former: BTreeMap<(IncidentId, bool), GroupId>,
     /// Whether events have their evidence. The simulator does not need it.
     pub with_evidence: bool,
 }
@@ -30,8 +31,8 @@ pub fn decide(
     input: &Input,
     plan: Plan,
     surroundings: Surroundings<'_>,
-    new_id: &mut dyn FnMut() -> Uuid,
-    now: i64,
+    new_id: &mut dyn FnMut() -> GroupId,
+    now: Timestamp,
 ) -> PagingChanges {
     let mut decision = Decision {
         snapshot,
@@ -59,20 +60,20 @@ pub(super) struct Decision<'a> {
     pub(super) snapshot: &'a PagingSnapshot,
     pub(super) plan: &'a Plan,
     pub(super) selector: EvidenceSelector<'a>,
-    pub(super) candidates: BTreeMap<Uuid, &'a Candidate>,
+    pub(super) candidates: BTreeMap<IncidentId, &'a Candidate>,
     pub(super) surroundings: Surroundings<'a>,
-    pub(super) now: i64,
+    pub(super) now: Timestamp,
     /// Open groups, including those that the plan forms.
-    pub(super) groups: BTreeMap<Uuid, StoredGroup>,
+    pub(super) groups: BTreeMap<GroupId, StoredGroup>,
     /// The incidents that failed together, by the lead of the new group.
-    pub(super) company: BTreeMap<Uuid, GroupEvidence>,
+    pub(super) company: BTreeMap<IncidentId, GroupEvidence>,
     /// How many candidates the evidence of waiting incidents has reached so far.
     pub(super) waiting_candidates: usize,
     pub(super) changes: PagingChanges,
 }
 
 impl Decision<'_> {
-    pub(super) fn id_of(&self, group: GroupRef) -> Option<Uuid> {
+    pub(super) fn id_of(&self, group: GroupRef) -> Option<GroupId> {
         match group {
             GroupRef::Known(id) => Some(id),
             GroupRef::LedBy(lead) => self.changes.formed.get(&lead).map(|group| group.id),
@@ -82,9 +83,9 @@ impl Decision<'_> {
     /// Announces a beginning. Returns why no channel is responsible for it, if that is so.
     pub(super) fn announce(
         &mut self,
-        id: Uuid,
+        id: IncidentId,
         quiet: bool,
-        group: Option<Uuid>,
+        group: Option<GroupId>,
     ) -> Option<&'static str> {
         let incident = self.snapshot.incidents.get(&id)?;
         self.changes.announced.insert(id, Announcement::new(quiet, incident.finding(), self.now));
@@ -97,12 +98,12 @@ impl Decision<'_> {
         Some(RecipientResolver::nobody(self.snapshot, id))
     }
 
-    pub(super) fn compare(&mut self, id: Uuid, group: Option<Uuid>) {
+    pub(super) fn compare(&mut self, id: IncidentId, group: Option<GroupId>) {
         self.changes.compared.entry(group).or_default().insert(id);
     }
 
     /// Asks for a comparison, unless no channel can hold the incident or its group.
-    fn compare_known(&mut self, id: Uuid) {
+    fn compare_known(&mut self, id: IncidentId) {
         let Some(incident) = self.snapshot.incidents.get(&id) else { return };
         if incident.is_announced() || incident.group_id.is_some() {
             self.compare(id, incident.group_id);
@@ -137,7 +138,7 @@ impl Decision<'_> {
     }
 
     /// A widening or an end. What it means for a group shows only in the comparison.
-    fn send_news(&mut self, id: Uuid) -> (Settlement, &'static str) {
+    fn send_news(&mut self, id: IncidentId) -> (Settlement, &'static str) {
         self.compare_known(id);
         match self.snapshot.incidents.get(&id).filter(|it| it.paged || it.stays_warning) {
             Some(incident) if incident.group_id.is_some() => {
@@ -179,7 +180,7 @@ impl Decision<'_> {
 
     /// Lets suppressed intents wait. The timeline has one event for each new reason.
     fn suppress(&mut self) {
-        let before: BTreeMap<(Uuid, i64), &str> = self
+        let before: BTreeMap<(IncidentId, i64), &str> = self
             .snapshot
             .intents
             .iter()
@@ -228,7 +229,7 @@ impl Decision<'_> {
 
     pub(super) fn note(
         &mut self,
-        incident_id: Uuid,
+        incident_id: IncidentId,
         kind: &'static str,
         summary: String,
         evidence: Value,
@@ -236,7 +237,13 @@ impl Decision<'_> {
         self.changes.notes.push(TimelineNote::new(incident_id, kind, summary, evidence));
     }
 
-    pub(super) fn settle(&mut self, incident_id: Uuid, events: &[i64], why: &str, by: Settlement) {
+    pub(super) fn settle(
+        &mut self,
+        incident_id: IncidentId,
+        events: &[i64],
+        why: &str,
+        by: Settlement,
+    ) {
         self.changes.settled.extend(events.iter().map(|event| SettledIntent {
             incident_id,
             event_number: *event,

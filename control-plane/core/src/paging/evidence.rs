@@ -2,8 +2,8 @@
 
 use super::decide::Decision;
 use super::{GroupRef, Input, Join, Plan, Reach};
+use crate::ids::IncidentId;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 /// How many candidates the evidence of one decision has at most. Others are only counted.
 pub const EVIDENCE_CANDIDATES: usize = 100;
@@ -12,7 +12,7 @@ const WAITING_CANDIDATES: usize = 1_000;
 
 impl Decision<'_> {
     /// The part of the planner's input that concerns the incident, with `part` of its plan.
-    pub(super) fn evidence(&self, incident_id: Uuid, reach: Reach, part: &Plan) -> Value {
+    pub(super) fn evidence(&self, incident_id: IncidentId, reach: Reach, part: &Plan) -> Value {
         if !self.surroundings.with_evidence {
             return json!({});
         }
@@ -22,7 +22,7 @@ impl Decision<'_> {
 
     /// The evidence of an incident that waits for a group. If thousands wait, only the first ones
     /// store the others.
-    pub(super) fn waiting_evidence(&mut self, incident_id: Uuid, part: &Plan) -> Value {
+    pub(super) fn waiting_evidence(&mut self, incident_id: IncidentId, part: &Plan) -> Value {
         if !self.surroundings.with_evidence {
             return json!({});
         }
@@ -37,7 +37,7 @@ impl Decision<'_> {
 
     /// The evidence of an incident that people are notified of. If it leads a group, it is that of
     /// the group.
-    pub(super) fn lead_evidence(&self, lead: Uuid) -> Value {
+    pub(super) fn lead_evidence(&self, lead: IncidentId) -> Value {
         if !self.surroundings.with_evidence {
             return json!({});
         }

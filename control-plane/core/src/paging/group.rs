@@ -1,28 +1,29 @@
 //! A group as it is stored.
 
 use super::{Cause, Group};
+use crate::ids::{GroupId, IncidentId};
 use crate::incident::Incident;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
-use uuid::Uuid;
 
 /// Incidents of one cause, as they are stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredGroup {
-    pub id: Uuid,
+    pub id: GroupId,
     pub cause: Cause,
     /// One sentence for people.
     pub summary: String,
-    pub lead_incident_id: Uuid,
-    pub opened_at: i64,
-    pub resolved_at: Option<i64>,
+    pub lead_incident_id: IncidentId,
+    pub opened_at: Timestamp,
+    pub resolved_at: Option<Timestamp>,
     /// It has been an alert of a channel.
     pub paged: bool,
     /// Low priority: its members are not down by their quorum.
     pub quiet: bool,
     /// When its newest member began to fail.
-    pub newest_started_at: i64,
+    pub newest_started_at: Timestamp,
     /// The longest interval of a member, ms.
-    pub interval_ms: i64,
+    pub interval_ms: TimeDelta,
 }
 
 /// A group is open until its last member resolves.

@@ -3,11 +3,12 @@
 use super::changes::{Membership, Settlement};
 use super::decide::Decision;
 use super::{Candidate, Form, Join, StoredGroup};
+use crate::ids::{GroupId, IncidentId};
+use crate::time::TimeDelta;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 impl Decision<'_> {
-    pub(super) fn form(&mut self, form: &Form, new_id: &mut dyn FnMut() -> Uuid) {
+    pub(super) fn form(&mut self, form: &Form, new_id: &mut dyn FnMut() -> GroupId) {
         let members: Vec<&Candidate> =
             form.all().filter_map(|id| self.candidates.get(&id)).copied().collect();
         let former = self.surroundings.former.get(&(form.lead, form.quiet)).copied();
@@ -22,7 +23,7 @@ impl Decision<'_> {
             paged: false,
             quiet: form.quiet,
             newest_started_at: members.iter().map(|it| it.started_at).max().unwrap_or(self.now),
-            interval_ms: members.iter().map(|one| one.interval_ms).max().unwrap_or(0),
+            interval_ms: members.iter().map(|one| one.interval_ms).max().unwrap_or(TimeDelta::ZERO),
         };
         self.changes.formed.insert(form.lead, group.clone());
         let incidents = form.suppressed.iter().copied().chain([form.lead]).collect();
@@ -42,7 +43,7 @@ impl Decision<'_> {
 
     /// Adds incidents to existing and new groups.
     pub(super) fn join(&mut self) {
-        let mut joined: BTreeMap<Uuid, Vec<Uuid>> = BTreeMap::new();
+        let mut joined: BTreeMap<GroupId, Vec<IncidentId>> = BTreeMap::new();
         for join in &self.plan.joins {
             let Some(group) = self.enter(join) else { continue };
             joined.entry(group).or_default().push(join.incident_id);
@@ -53,7 +54,7 @@ impl Decision<'_> {
     }
 
     /// Returns the id of the group.
-    fn enter(&mut self, join: &Join) -> Option<Uuid> {
+    fn enter(&mut self, join: &Join) -> Option<GroupId> {
         let (id, evidence) = (self.id_of(join.group)?, self.join_evidence(join));
         let (group, one) = (self.groups.get_mut(&id)?, self.candidates.get(&join.incident_id)?);
         let (quiet, summary) = (group.quiet, group.summary.clone());

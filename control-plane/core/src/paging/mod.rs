@@ -39,13 +39,14 @@ mod stage;
 mod warnings;
 
 use crate::correlation::{Scope, Verdict};
+use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeKind;
 use crate::notification::suppression::ActiveSuppression;
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 pub use affected::AffectedMonitors;
 pub use alerts::{
@@ -73,11 +74,11 @@ pub use snapshot::{
 pub use stage::QUORUM_ENDED;
 
 /// The shortest time between two notifications of one group, ms.
-pub const GROUP_UPDATE_MS: i64 = 60_000;
+pub const GROUP_UPDATE_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// How soon a waiting notification is checked again, ms. A silence may end early, or a parent may
 /// recover.
-pub const RECHECK_MS: i64 = 5_000;
+pub const RECHECK_MS: TimeDelta = TimeDelta::from_secs(5);
 
 /// Everything the decision depends on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,14 +95,14 @@ pub struct Input {
 /// An incident, as the planner needs it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Candidate {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub subject: SubjectKind,
     /// The subject's name.
     pub name: String,
     /// The monitor's present verdict, not the incident's. `unknown` for other subjects.
     pub verdict: Verdict,
     pub scope: Scope,
-    pub started_at: i64,
+    pub started_at: Timestamp,
     /// It is over.
     pub resolved: bool,
     /// It was announced as an outage.
@@ -111,24 +112,24 @@ pub struct Candidate {
     pub is_unheard: bool,
     /// A quorum of regions has failed a check that began at this time or later. `None`: it does not matter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failed_at: Option<i64>,
+    pub failed_at: Option<Timestamp>,
     /// Its group, while that is open.
-    pub group: Option<Uuid>,
+    pub group: Option<GroupId>,
     /// In the order of events.
     pub waiting: Vec<Waiting>,
     pub traits: Traits,
     pub parents: Vec<Parent>,
     /// The monitor's interval, ms. Two regions may notice the same failure this far apart.
-    pub interval_ms: i64,
+    pub interval_ms: TimeDelta,
     /// How long after a parent recovers it is known whether this monitor recovered too, ms.
-    pub recheck_ms: i64,
+    pub recheck_ms: TimeDelta,
     /// The silence or maintenance window that suppresses it now.
     #[serde(rename = "hold")]
     pub suppression: Option<ActiveSuppression>,
     /// When the only region that checks it last saw any other target healthy. `None`: several
     /// regions check it, or that region checks nothing else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub others_healthy_at: Option<i64>,
+    pub others_healthy_at: Option<Timestamp>,
     /// It has no data because regions are offline, which have their own incidents.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "told_by_region")]
@@ -153,10 +154,10 @@ pub struct Candidate {
     pub severity: Option<Severity>,
     /// When it has lasted for its monitor's `notify_after`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub notify_at: Option<i64>,
+    pub notify_at: Option<Timestamp>,
     /// When its failure ended, if it is over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ended_at: Option<i64>,
+    pub ended_at: Option<Timestamp>,
 }
 
 impl Candidate {
@@ -171,7 +172,7 @@ impl Candidate {
 pub struct Waiting {
     pub event_number: i64,
     pub kind: NoticeKind,
-    pub due_at: i64,
+    pub due_at: Timestamp,
     /// Low priority: the incident is not down by its quorum.
     pub quiet: bool,
 }
@@ -197,14 +198,14 @@ pub struct Traits {
 /// An open group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
-    pub id: Uuid,
+    pub id: GroupId,
     pub cause: Cause,
     /// The incident whose id the alerts of the group have.
-    pub lead: Uuid,
+    pub lead: IncidentId,
     /// When its newest member began to fail.
-    pub newest_started_at: i64,
+    pub newest_started_at: Timestamp,
     /// The longest interval of a member, ms.
-    pub interval_ms: i64,
+    pub interval_ms: TimeDelta,
     /// Low priority: its members are not down by their quorum.
     pub quiet: bool,
     /// Its open members. Those that are only listed, because they depend on others, do not count.
@@ -226,9 +227,9 @@ pub struct Plan {
     #[serde(rename = "holds")]
     pub suppressions: Vec<SuppressedIntents>,
     /// Incidents that leave their group, because they need a notification of their own.
-    pub leaves: Vec<Uuid>,
+    pub leaves: Vec<IncidentId>,
     /// Groups that are over.
-    pub closes: Vec<Uuid>,
+    pub closes: Vec<GroupId>,
 }
 
 impl Plan {
@@ -241,12 +242,12 @@ impl Plan {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Form {
     pub cause: Cause,
-    pub lead: Uuid,
+    pub lead: IncidentId,
     /// Without the lead.
-    pub members: Vec<Uuid>,
+    pub members: Vec<IncidentId>,
     /// Incidents that are only listed: their notification waits, because they depend on a member.
     #[serde(rename = "held")]
-    pub suppressed: Vec<Uuid>,
+    pub suppressed: Vec<IncidentId>,
     pub quiet: bool,
     /// One sentence for people.
     pub summary: String,
@@ -255,7 +256,7 @@ pub struct Form {
 /// An incident that joins a group. That announces it, unless it is only listed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Join {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub group: GroupRef,
     /// Its intents, which this settles.
     pub events: Vec<i64>,
@@ -268,14 +269,14 @@ pub struct Join {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GroupRef {
-    Known(Uuid),
-    LedBy(Uuid),
+    Known(GroupId),
+    LedBy(IncidentId),
 }
 
 /// A change that is announced now: a beginning, a widening or an end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Send {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub event_number: i64,
     pub kind: NoticeKind,
     /// It is over, and its beginning is announced with its end.
@@ -290,7 +291,7 @@ pub struct Send {
 /// Intents of an incident that need no notification, and why.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fold {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub events: Vec<i64>,
     pub why: String,
 }
@@ -299,9 +300,9 @@ pub struct Fold {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredSuppressedIntents")]
 pub struct SuppressedIntents {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub events: Vec<i64>,
-    pub until: i64,
+    pub until: Timestamp,
     pub reason: SuppressionReason,
     /// The reason in words.
     pub why: String,
@@ -310,9 +311,9 @@ pub struct SuppressedIntents {
 /// A [`SuppressedIntents`] in stored evidence. Older evidence has no `reason`.
 #[derive(Deserialize)]
 struct StoredSuppressedIntents {
-    incident_id: Uuid,
+    incident_id: IncidentId,
     events: Vec<i64>,
-    until: i64,
+    until: Timestamp,
     reason: Option<SuppressionReason>,
     why: String,
 }
@@ -327,7 +328,7 @@ impl From<StoredSuppressedIntents> for SuppressedIntents {
 
 /// Plans at `now`. Once the plan is applied, planning again returns an empty plan until something
 /// else is due.
-pub fn plan(input: &Input, now: i64) -> Plan {
+pub fn plan(input: &Input, now: Timestamp) -> Plan {
     groups::Planner::new(input, now).run()
 }
 

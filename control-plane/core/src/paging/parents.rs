@@ -14,6 +14,7 @@
 //! - If monitors depend on each other in a circle, only those that failed later wait.
 
 use super::{Candidate, RECHECK_MS};
+use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,10 +32,10 @@ const PATIENCE: i64 = 3;
 
 /// How long a child waits for a parent that was down when its data ended, ms. By then, its agent
 /// has reconnected, or another agent has taken over and reported.
-const NO_DATA_MS: i64 = 120_000;
+const NO_DATA_MS: TimeDelta = TimeDelta::from_mins(2);
 
 /// How long a child waits for the next check of its parent, or for its alert, ms.
-pub(super) const UNSEEN_MS: i64 = 60_000;
+pub(super) const UNSEEN_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// The state of a parent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,24 +43,24 @@ pub(super) const UNSEEN_MS: i64 = 60_000;
 pub enum ParentState {
     /// Not down. `since`: when it last recovered from being down, or 0.
     Well {
-        since: i64,
+        since: Timestamp,
         /// When a region last saw it healthy. Older evidence does not have this.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        seen_at: Option<i64>,
+        seen_at: Option<Timestamp>,
     },
     /// It is down by its quorum.
     Down,
     /// It was down when its results became too old, at `since`.
-    Lost { since: i64 },
+    Lost { since: Timestamp },
     /// Confirmation checks run, which end by `until`.
-    Confirming { until: i64 },
+    Confirming { until: Timestamp },
     /// It has no data.
     Unknown,
 }
 
 /// Until when a candidate waits, why, and which parent is down.
 pub(super) struct ParentSuppression<'a> {
-    pub(super) until: i64,
+    pub(super) until: Timestamp,
     pub(super) why: String,
     pub(super) down: Option<&'a str>,
 }
@@ -80,7 +81,7 @@ impl<'a> Graph<'a> {
     }
 
     /// Whether nobody hears of the outage of `parent`, although nobody has silenced it.
-    fn is_unheard(&self, parent: &str, now: i64) -> bool {
+    fn is_unheard(&self, parent: &str, now: Timestamp) -> bool {
         self.get(parent).is_some_and(|parent| {
             let is_delayed = !parent.paged && parent.notify_at > Some(now + UNSEEN_MS);
             parent.suppression.is_none() && (parent.is_unheard || is_delayed)
@@ -91,7 +92,7 @@ impl<'a> Graph<'a> {
     pub(super) fn suppression_of(
         &self,
         child: &'a Candidate,
-        now: i64,
+        now: Timestamp,
     ) -> Option<ParentSuppression<'a>> {
         let parents = child.parents.iter();
         let mut found = parents.filter_map(|parent| self.suppression_by(child, parent, now));
@@ -108,7 +109,7 @@ impl<'a> Graph<'a> {
         &self,
         child: &'a Candidate,
         parent: &'a Parent,
-        now: i64,
+        now: Timestamp,
     ) -> Option<ParentSuppression<'a>> {
         let name = &parent.name;
         let until = now.saturating_add(RECHECK_MS);
@@ -136,7 +137,7 @@ impl<'a> Graph<'a> {
             ParentState::Confirming { until } if now >= until => None,
             ParentState::Confirming { .. } if self.comes_first(child, name) => None,
             ParentState::Confirming { until } => Some(ParentSuppression {
-                until: now.saturating_add(1_000).min(until),
+                until: now.saturating_add(TimeDelta::from_secs(1)).min(until),
                 why: format!("it depends on {name}, whose own failure is being confirmed"),
                 down: None,
             }),
@@ -156,7 +157,7 @@ impl<'a> Graph<'a> {
                 // Both may have failed at once, and the child was checked first.
                 let unseen = seen_at.is_some_and(|at| at < child.started_at);
                 (unseen && now - child.started_at < UNSEEN_MS).then(|| ParentSuppression {
-                    until: now.saturating_add(1_000),
+                    until: now.saturating_add(TimeDelta::from_secs(1)),
                     why: format!("it depends on {name}, which has not been checked since"),
                     down: None,
                 })

@@ -6,24 +6,25 @@
 
 use super::stage::end_waits;
 use super::{Candidate, GroupRef, Input, Plan, SuppressionReason};
+use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeKind;
 use crate::subject::SubjectKind;
+use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The incidents that the first transaction of a round leaves out.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct LaterParts {
     /// The incidents of each later transaction.
-    pub parts: Vec<BTreeSet<Uuid>>,
+    pub parts: Vec<BTreeSet<IncidentId>>,
     /// The incidents of all parts, and the resolved ones whose end is not due.
-    pub left_out: BTreeSet<Uuid>,
+    pub left_out: BTreeSet<IncidentId>,
 }
 
 impl LaterParts {
     /// Makes parts of at most `size` incidents. Up to `size` incidents in total stay in the first
     /// transaction. A group that fits into one part stays whole, so that it sends one message.
-    pub fn new(input: &Input, plan: &Plan, size: usize, now: i64) -> Self {
+    pub fn new(input: &Input, plan: &Plan, size: usize, now: Timestamp) -> Self {
         let parents = input.candidates.iter().flat_map(|it| &it.parents);
         let parents: BTreeSet<&str> = parents.map(|parent| parent.name.as_str()).collect();
         let is_independent = |it: &&Candidate| {
@@ -32,13 +33,13 @@ impl LaterParts {
                 && !parents.contains(it.name.as_str())
                 && !it.is_degraded()
         };
-        let independent: BTreeMap<Uuid, &Candidate> =
+        let independent: BTreeMap<IncidentId, &Candidate> =
             input.candidates.iter().filter(is_independent).map(|it| (it.incident_id, it)).collect();
         let mut by_group = by_group(plan, &independent);
         if by_group.values().map(Vec::len).sum::<usize>() <= size {
             by_group.clear();
         }
-        let mut parts: Vec<BTreeSet<Uuid>> = Vec::new();
+        let mut parts: Vec<BTreeSet<IncidentId>> = Vec::new();
         for some in by_group.values().flat_map(|incidents| incidents.chunks(size)) {
             match parts.last_mut().filter(|part| part.len() + some.len() <= size) {
                 Some(part) => part.extend(some),
@@ -51,10 +52,10 @@ impl LaterParts {
     }
 
     /// The input and the plan of the first transaction. An incident that is left out keeps its group open.
-    pub fn first(&self, mut input: Input, now: i64) -> (Input, Plan) {
+    pub fn first(&self, mut input: Input, now: Timestamp) -> (Input, Plan) {
         let left_out =
             input.candidates.extract_if(.., |it| self.left_out.contains(&it.incident_id));
-        let open: BTreeSet<Uuid> = left_out.filter_map(|it| it.group).collect();
+        let open: BTreeSet<GroupId> = left_out.filter_map(|it| it.group).collect();
         let mut plan = super::plan(&input, now);
         plan.closes.retain(|group| !open.contains(group));
         (input, plan)
@@ -64,8 +65,8 @@ impl LaterParts {
 /// The incidents whose decisions change no other decision, by the group that they are in or join.
 fn by_group(
     plan: &Plan,
-    independent: &BTreeMap<Uuid, &Candidate>,
-) -> BTreeMap<Option<Uuid>, Vec<Uuid>> {
+    independent: &BTreeMap<IncidentId, &Candidate>,
+) -> BTreeMap<Option<GroupId>, Vec<IncidentId>> {
     let mut groups = BTreeMap::new();
     let news = plan.sends.iter().filter(|it| it.kind != NoticeKind::Opened && !it.opening_included);
     for id in news.map(|it| it.incident_id).chain(plan.folds.iter().map(|it| it.incident_id)) {
@@ -82,7 +83,7 @@ fn by_group(
             groups.insert(join.incident_id, Some(group));
         }
     }
-    let mut found: BTreeMap<Option<Uuid>, Vec<Uuid>> = BTreeMap::new();
+    let mut found: BTreeMap<Option<GroupId>, Vec<IncidentId>> = BTreeMap::new();
     for (incident_id, group) in groups {
         found.entry(group).or_default().push(incident_id);
     }

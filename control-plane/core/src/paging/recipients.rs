@@ -1,11 +1,12 @@
 //! Which channels are notified of an incident.
 
 use super::{AffectedMonitors, PagingSnapshot};
+use crate::ids::{ChannelId, IncidentId};
 use crate::incident::Incident;
 use crate::notification::route::{Facts, NO_ROUTE, Recipients, Route, matching, recipients};
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Why nobody is notified of an incident that does not need a route.
 const NO_CHANNEL: &str = "there is no channel to notify";
@@ -23,21 +24,21 @@ pub struct ChannelTarget {
     /// Its messages become dead letters.
     pub is_disabled: bool,
     /// How often it is reminded of an outage that nobody acknowledges, ms.
-    pub remind_every_ms: Option<i64>,
+    pub remind_every_ms: Option<TimeDelta>,
 }
 
 /// An organisation's channels and routes.
 #[derive(Debug, Clone, Default)]
 pub struct RecipientResolver {
-    pub channels: BTreeMap<Uuid, ChannelTarget>,
+    pub channels: BTreeMap<ChannelId, ChannelTarget>,
     pub routes: Vec<Route>,
     /// The time for which the hours of routes are read.
-    pub at: i64,
+    pub at: Timestamp,
 }
 
 impl RecipientResolver {
     /// Channels that a notification of the incident goes to now.
-    pub(super) fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<Uuid> {
+    pub(super) fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<ChannelId> {
         let facts = snapshot.facts(incident);
         let is_channel = incident.subject_kind == SubjectKind::Channel;
         if let Some(affected) = snapshot.affected.get(&incident.id).filter(|_| !is_channel) {
@@ -48,7 +49,7 @@ impl RecipientResolver {
     }
 
     /// The channels of a monitor or an objective that names the channels `notify`.
-    pub fn of(&self, notify: &[String], facts: &Facts) -> Vec<Uuid> {
+    pub fn of(&self, notify: &[String], facts: &Facts) -> Vec<ChannelId> {
         match recipients(notify, self.present_routes(), facts) {
             Recipients::Channels(names) => self.named(&names).collect(),
             Recipients::Defaults => self.defaults().collect(),
@@ -58,8 +59,8 @@ impl RecipientResolver {
 
     /// A channel that fails cannot report that itself. If no other channel is left, all others are
     /// notified.
-    fn in_place_of(&self, failing: &str, mut found: Vec<Uuid>) -> Vec<Uuid> {
-        let is_other = |id: &Uuid| id.to_string() != failing;
+    fn in_place_of(&self, failing: &str, mut found: Vec<ChannelId>) -> Vec<ChannelId> {
+        let is_other = |id: &ChannelId| id.to_string() != failing;
         found.retain(is_other);
         match found.is_empty() {
             true => self.channels.keys().filter(|id| is_other(id)).copied().collect(),
@@ -70,11 +71,11 @@ impl RecipientResolver {
     /// Channels to notify of an agent or region that is offline: the default ones, those that
     /// routes name, and those of monitors without data. If there are none, the channels of every
     /// monitor that is checked from there.
-    fn of_platform(&self, facts: &Facts, affected: &AffectedMonitors) -> Vec<Uuid> {
+    fn of_platform(&self, facts: &Facts, affected: &AffectedMonitors) -> Vec<ChannelId> {
         let routes = matching(self.present_routes(), facts).into_iter();
         let routed = routes.flat_map(|route| route.channels.iter());
         let names: Vec<String> = routed.chain(&affected.notify).cloned().collect();
-        let found: BTreeSet<Uuid> = self.named(&names).chain(self.defaults()).collect();
+        let found: BTreeSet<ChannelId> = self.named(&names).chain(self.defaults()).collect();
         if !found.is_empty() {
             return found.into_iter().collect();
         }
@@ -86,21 +87,21 @@ impl RecipientResolver {
         self.routes.iter().filter(|route| route.applies_since(self.at).is_some())
     }
 
-    pub(super) fn is_per_incident(&self, channel: Uuid) -> bool {
+    pub(super) fn is_per_incident(&self, channel: ChannelId) -> bool {
         self.channels.get(&channel).is_some_and(|channel| channel.is_per_incident)
     }
 
-    pub(super) fn defaults(&self) -> impl Iterator<Item = Uuid> + '_ {
+    pub(super) fn defaults(&self) -> impl Iterator<Item = ChannelId> + '_ {
         self.channels.iter().filter(|(_, channel)| channel.is_default).map(|(id, _)| *id)
     }
 
-    pub(super) fn named<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = Uuid> + 'a {
+    pub(super) fn named<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = ChannelId> + 'a {
         let known = self.channels.iter();
         known.filter(|(_, channel)| names.contains(&channel.name)).map(|(id, _)| *id)
     }
 
     /// Why there is no channel to notify of the incident.
-    pub(super) fn nobody(snapshot: &PagingSnapshot, incident_id: Uuid) -> &'static str {
+    pub(super) fn nobody(snapshot: &PagingSnapshot, incident_id: IncidentId) -> &'static str {
         let incident = snapshot.incidents.get(&incident_id);
         let only_routes = incident.is_some_and(|incident| incident.facts(None).quiet());
         if only_routes { NO_ROUTE } else { NO_CHANNEL }
@@ -113,9 +114,10 @@ mod tests {
     use crate::correlation::{Scope, Verdict};
     use crate::incident::{IncidentState, Track};
     use crate::severity::Severity;
+    use crate::time::units::ts;
 
     fn nobody(verdict: Verdict, scope: Scope) -> &'static str {
-        let id = Uuid::from_u128(1);
+        let id = IncidentId::from_u128(1);
         let incident = Incident {
             id,
             subject_kind: SubjectKind::Monitor,
@@ -130,8 +132,8 @@ mod tests {
             summary: String::new(),
             regions: Vec::new(),
             group_id: None,
-            started_at: 0,
-            opened_at: 0,
+            started_at: ts(0),
+            opened_at: ts(0),
             resolved_at: None,
             acknowledged_at: None,
             acknowledged_by: None,

@@ -9,65 +9,66 @@ use super::{
 use crate::correlation::TOKEN_SERVER;
 use crate::correlation::confirmation::Last;
 use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
+use crate::ids::{GroupId, IncidentId, MonitorId};
 use crate::incident::{Finding, Incident, Track, recheck_ms, severity};
 use crate::notification::NoticeKind;
 use crate::notification::route::Facts;
 use crate::notification::suppression::{Suppression, incident_suppression};
 use crate::objective::ObjectiveSpec;
 use crate::severity::Severity;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// How long a job waits at most for its next run after its parent has recovered, ms.
-const JOB_RECHECK_MS: i64 = 300_000;
+const JOB_RECHECK_MS: TimeDelta = TimeDelta::from_mins(5);
 
 /// How long a warning that people know makes others with its cause wait, ms.
-pub const RECENT_WARNING_MS: i64 = 900_000;
+pub const RECENT_WARNING_MS: TimeDelta = TimeDelta::from_mins(15);
 /// How long a child waits at most for the confirmation of its parent, ms.
-const CONFIRMING_MS: i64 = 60_000;
+const CONFIRMING_MS: TimeDelta = TimeDelta::from_mins(1);
 /// An outage that is shorter than this needs no notification if its incident is still open, ms.
-const BLIP_MS: i64 = 5_000;
+const BLIP_MS: TimeDelta = TimeDelta::from_secs(5);
 /// How long the last region may take to recover, besides its checks, ms.
-const LAST_REGION_MS: i64 = 30_000;
+const LAST_REGION_MS: TimeDelta = TimeDelta::from_secs(30);
 /// How late its results may arrive besides, under load or after an absence, ms.
-const LAG_MS: i64 = 300_000;
+const LAG_MS: TimeDelta = TimeDelta::from_mins(5);
 /// Reasons of failure that prove that the network works.
 const ANSWERS: [&str; 6] = ["status", "body", "header", "response", "assertion", "tls_expired"];
 /// How long an intent waits at most, ms; the group wait is at most 10 minutes. An intent further in
 /// the future comes from before the clock was set back, and is due at once.
-pub const INTENT_WAIT_MS: i64 = 660_000;
+pub const INTENT_WAIT_MS: TimeDelta = TimeDelta::from_mins(11);
 
 /// Everything of an organisation that waits for a notification or is down.
 #[derive(Debug, Clone, Default)]
 pub struct PagingSnapshot {
     /// Incidents with waiting intents, all that are down or recently degraded, and the leads of open groups.
-    pub incidents: BTreeMap<Uuid, Incident>,
+    pub incidents: BTreeMap<IncidentId, Incident>,
     pub intents: Vec<WaitingIntent>,
     /// The monitors that these incidents are about.
-    pub monitors: BTreeMap<Uuid, MonitorFacts>,
+    pub monitors: BTreeMap<MonitorId, MonitorFacts>,
     /// The objectives that these incidents are about, by subject.
     pub objectives: BTreeMap<String, ObjectiveSpec>,
     /// What the monitors depend on, by name.
     pub parents: BTreeMap<String, ParentFacts>,
     /// Open groups, each with its [`Group::unresolved`].
-    pub groups: BTreeMap<Uuid, (StoredGroup, u32)>,
+    pub groups: BTreeMap<GroupId, (StoredGroup, u32)>,
     /// What became of the alerts of parents.
-    pub receptions: BTreeMap<Uuid, Reception>,
+    pub receptions: BTreeMap<IncidentId, Reception>,
     pub suppressions: Vec<Suppression>,
     /// Incidents that are over, and that suppressions covered from start to end.
-    pub covered: BTreeSet<Uuid>,
+    pub covered: BTreeSet<IncidentId>,
     /// When each region last saw any target healthy, by region name. Only loaded if a monitor with
     /// one region is down.
-    pub regions_healthy: BTreeMap<String, i64>,
+    pub regions_healthy: BTreeMap<String, Timestamp>,
     /// Names of the regions that have an incident because they are offline.
     pub silent_regions: BTreeSet<String>,
     /// The monitors of offline agents and regions, by incident.
-    pub affected: BTreeMap<Uuid, AffectedMonitors>,
+    pub affected: BTreeMap<IncidentId, AffectedMonitors>,
     /// When an upgrade began to notify of monitors that are degraded or without data.
-    pub upgraded_at: Option<i64>,
+    pub upgraded_at: Option<Timestamp>,
 }
 
 /// What became of an alert, the best last.
@@ -83,7 +84,7 @@ pub enum Reception {
 /// An intent that waits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WaitingIntent {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub waiting: Waiting,
     /// Why it waited last.
     pub suppression_reason: Option<String>,
@@ -95,13 +96,13 @@ pub struct MonitorFacts {
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
     /// When the outage of its open incident ended.
-    pub recovered_at: Option<i64>,
+    pub recovered_at: Option<Timestamp>,
     /// When it was last edited, which restarts the counting of its checks.
-    pub revised_at: Option<i64>,
+    pub revised_at: Option<Timestamp>,
     /// Its failures are scattered, so a recovery may be chance.
     pub is_in_doubt: bool,
     /// See [`Candidate::failed_at`].
-    pub failed_at: Option<i64>,
+    pub failed_at: Option<Timestamp>,
     /// Addresses that it was last reached at.
     pub addresses: BTreeSet<String>,
     /// SHA-256 of its certificate, if the failure is about it.
@@ -116,18 +117,18 @@ pub struct LastDown {
     /// Its incident is open and down by its quorum.
     pub pages_now: bool,
     /// When that incident resolved. `None` while it is open, even below the quorum.
-    pub over_at: Option<i64>,
+    pub over_at: Option<Timestamp>,
 }
 
 /// A monitor that others depend on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ParentFacts {
     pub verdict: Verdict,
-    pub since: i64,
+    pub since: Timestamp,
     pub confirmation: Option<Last>,
     pub down: Option<LastDown>,
     /// When a region last saw it healthy.
-    pub seen_at: Option<i64>,
+    pub seen_at: Option<Timestamp>,
 }
 
 impl ParentFacts {
@@ -152,15 +153,17 @@ impl ParentFacts {
                 since: down.over_at.unwrap_or(self.since),
                 seen_at: self.seen_at,
             },
-            (_, None, None) => ParentState::Well { since: 0, seen_at: self.seen_at },
+            (_, None, None) => {
+                ParentState::Well { since: Timestamp::UNIX_EPOCH, seen_at: self.seen_at }
+            }
         }
     }
 }
 
 impl PagingSnapshot {
     /// The planner's input, without [`Input::population`].
-    pub fn input(&self, now: i64) -> Input {
-        let mut waiting: BTreeMap<Uuid, Vec<Waiting>> = BTreeMap::new();
+    pub fn input(&self, now: Timestamp) -> Input {
+        let mut waiting: BTreeMap<IncidentId, Vec<Waiting>> = BTreeMap::new();
         for intent in &self.intents {
             let Waiting { due_at, .. } = intent.waiting;
             let due_at = if due_at - now > INTENT_WAIT_MS { now } else { due_at };
@@ -169,7 +172,7 @@ impl PagingSnapshot {
         }
         let collected =
             (self.intents.iter()).filter(|it| it.suppression_reason.as_deref() == Some(GATHERS));
-        let collected: BTreeSet<Uuid> = collected.map(|it| it.incident_id).collect();
+        let collected: BTreeSet<IncidentId> = collected.map(|it| it.incident_id).collect();
         let has_waiting = waiting.keys().any(|id| self.incidents.contains_key(id));
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
@@ -224,7 +227,7 @@ impl PagingSnapshot {
         incident: &Incident,
         waiting: Vec<Waiting>,
         has_waiting: bool,
-        now: i64,
+        now: Timestamp,
     ) -> Candidate {
         let monitor = self.monitor(incident);
         let spec = monitor.map(|monitor| &*monitor.spec);
@@ -243,7 +246,8 @@ impl PagingSnapshot {
         Candidate {
             severity: Some(self.severity(incident, is_outage)),
             notify_at: notify_after
-                .filter(|ms| *ms > 0 && incident.track != Track::Certificate)
+                .map(TimeDelta::from_millis)
+                .filter(|ms| ms.is_positive() && incident.track != Track::Certificate)
                 .map(|ms| incident.started_at.saturating_add(ms)),
             ended_at: incident.ended_at(),
             incident_id: incident.id,
@@ -263,8 +267,8 @@ impl PagingSnapshot {
                 .map(|monitor| traits(monitor, incident))
                 .unwrap_or_default(),
             parents: parents.collect(),
-            interval_ms: spec.map_or(0, |spec| ms(spec.interval.0)),
-            recheck_ms: spec.map_or(0, |spec| match spec.kind {
+            interval_ms: spec.map_or(TimeDelta::ZERO, |spec| ms(spec.interval.0)),
+            recheck_ms: spec.map_or(TimeDelta::ZERO, |spec| match spec.kind {
                 Kind::Heartbeat => recheck_ms(spec).min(JOB_RECHECK_MS),
                 _ => recheck_ms(spec),
             }),
@@ -284,7 +288,7 @@ impl PagingSnapshot {
         }
     }
 
-    fn is_unheard(&self, incident: &Incident, now: i64) -> bool {
+    fn is_unheard(&self, incident: &Incident, now: Timestamp) -> bool {
         let Some(announcement) = incident.announcement.filter(|_| incident.paged) else {
             return false;
         };
@@ -295,7 +299,7 @@ impl PagingSnapshot {
         }
     }
 
-    fn others_healthy_at(&self, incident: &Incident) -> Option<i64> {
+    fn others_healthy_at(&self, incident: &Incident) -> Option<Timestamp> {
         match incident.regions.as_slice() {
             [only] if incident.monitor_id().is_some() => {
                 self.regions_healthy.get(&only.region).copied()
@@ -315,7 +319,7 @@ impl PagingSnapshot {
 }
 
 /// Whether it is a warning that began a short time ago.
-pub fn is_recent_warning(incident: &Incident, now: i64) -> bool {
+pub fn is_recent_warning(incident: &Incident, now: Timestamp) -> bool {
     (incident.verdict, incident.track, incident.resolved_at)
         == (Verdict::Degraded, Track::Verdict, None)
         && incident.started_at > now - RECENT_WARNING_MS
@@ -328,7 +332,7 @@ pub fn is_about_certificate(incident: &Incident) -> bool {
 }
 
 /// An outage that is over had failed for certain until the checks began that ended it.
-fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<i64> {
+fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timestamp> {
     match incident.ended_at() {
         _ if incident.verdict != Verdict::Down || monitor.spec.kind == Kind::Heartbeat => None,
         Some(ended_at) => Some(ended_at - recheck_ms(&monitor.spec)),
@@ -336,10 +340,12 @@ fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<i64> {
     }
 }
 
-fn recovers(monitor: &MonitorFacts, incident: &Incident, now: i64) -> bool {
+fn recovers(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
     // An incident that flaps stays open for another reason than its last region.
-    let longest = LAST_REGION_MS + if incident.flaps { 0 } else { LAG_MS };
-    let is_within = |at: i64, ms: i64| (0..recheck_ms(&monitor.spec) + ms).contains(&(now - at));
+    let longest = LAST_REGION_MS + if incident.flaps { TimeDelta::ZERO } else { LAG_MS };
+    let is_within = |at: Timestamp, ms: TimeDelta| {
+        (TimeDelta::ZERO..recheck_ms(&monitor.spec) + ms).contains(&(now - at))
+    };
     monitor.is_in_doubt
         // After an edit, only the record knows how long the outage was.
         || monitor.revised_at.is_some_and(|at| is_within(at, LAST_REGION_MS))
@@ -381,8 +387,8 @@ fn failing_regions(incident: &Incident) -> BTreeSet<String> {
     down.map(|region| region.region.clone()).collect()
 }
 
-fn ms(span: Duration) -> i64 {
-    i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
+fn ms(span: Duration) -> TimeDelta {
+    TimeDelta::from_std(span)
 }
 
 /// All monitors of an organisation, to count how many share a cause.
@@ -391,16 +397,16 @@ pub struct Neighbours {
     /// If they are a sample: how many monitors each stands for.
     pub weight: Option<u32>,
     /// When each monitor was last seen healthy.
-    pub healthy: BTreeMap<Uuid, i64>,
+    pub healthy: BTreeMap<MonitorId, Timestamp>,
     /// Addresses that each was last reached at.
-    pub addresses: BTreeMap<Uuid, BTreeSet<String>>,
+    pub addresses: BTreeMap<MonitorId, BTreeSet<String>>,
     /// The regions that check each.
-    pub regions: BTreeMap<Uuid, BTreeSet<String>>,
+    pub regions: BTreeMap<MonitorId, BTreeSet<String>>,
 }
 
 /// The causes whose population matters. For each, how many incidents share it and when the first of
 /// them began.
-pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, i64)> {
+pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
     // Only an opening can form a group.
     let mut waiting = input.candidates.iter().flat_map(|one| &one.waiting);
     if waiting.any(|one| one.kind == NoticeKind::Opened) {
@@ -414,13 +420,13 @@ pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, i64)> {
 /// first of them failed. A monitor without a check since then does not count. In the first seconds
 /// of an outage, that is nearly every monitor.
 pub fn population(
-    wanted: &BTreeMap<Cause, (u32, i64)>,
+    wanted: &BTreeMap<Cause, (u32, Timestamp)>,
     neighbours: &Neighbours,
-    failing: &BTreeSet<Uuid>,
+    failing: &BTreeSet<MonitorId>,
 ) -> BTreeMap<Cause, u32> {
     let mut counts: BTreeMap<Cause, u32> =
         wanted.iter().map(|(cause, (count, _))| (cause.clone(), *count)).collect();
-    let mut count = |cause: &Cause, monitor: &Uuid| {
+    let mut count = |cause: &Cause, monitor: &MonitorId| {
         let Some((_, began)) = wanted.get(cause) else { return };
         let healthy = neighbours.healthy.get(monitor).filter(|_| !failing.contains(monitor));
         if healthy.is_some_and(|at| at >= began) {

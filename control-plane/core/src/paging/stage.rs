@@ -7,9 +7,10 @@ use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::notification::suppression::SuppressionKind;
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 
 /// How long a notification waits until the only region of a monitor has checked another target, ms.
-const REGION_UNSEEN_MS: i64 = 30_000;
+const REGION_UNSEEN_MS: TimeDelta = TimeDelta::from_secs(30);
 
 /// Why the notification of a quorum is not sent.
 pub const QUORUM_ENDED: &str = "it fell below its quorum before the notification was due";
@@ -48,7 +49,7 @@ pub(super) enum Stage<'a> {
     Shrank,
     /// `down`: the parent that is down.
     Suppressed {
-        until: i64,
+        until: Timestamp,
         reason: SuppressionReason,
         why: String,
         down: Option<&'a str>,
@@ -56,7 +57,7 @@ pub(super) enum Stage<'a> {
 }
 
 /// What `candidate` needs at `now`.
-pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -> Stage<'a> {
+pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timestamp) -> Stage<'a> {
     let find = |kind, quiet| {
         let mut all = candidate.waiting.iter();
         all.find(|waiting: &&Waiting| waiting.kind == kind && waiting.quiet == quiet)
@@ -104,7 +105,7 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
 }
 
 /// Whether it has an end that is not due, mostly because it waits for the record.
-pub(super) fn end_waits(candidate: &Candidate, now: i64) -> bool {
+pub(super) fn end_waits(candidate: &Candidate, now: Timestamp) -> bool {
     end_of(candidate).is_some_and(|end| end.due_at > now)
 }
 
@@ -117,7 +118,7 @@ fn opens<'a>(
     opening: Waiting,
     ended: Option<&Waiting>,
     graph: &Graph<'a>,
-    now: i64,
+    now: Timestamp,
 ) -> Stage<'a> {
     let due = opening.due_at <= now;
     let over = ended.is_some() || candidate.resolved;
@@ -162,7 +163,7 @@ fn quietly<'a>(
     candidate: &'a Candidate,
     opening: Waiting,
     graph: &Graph<'a>,
-    now: i64,
+    now: Timestamp,
 ) -> Stage<'a> {
     if candidate.resolved {
         return Stage::Done { why: "it was over before the notification was due" };
@@ -182,7 +183,7 @@ fn quietly<'a>(
     })
 }
 
-fn by_parent<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -> Option<Stage<'a>> {
+fn by_parent<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timestamp) -> Option<Stage<'a>> {
     graph.suppression_of(candidate, now).map(|suppressed| Stage::Suppressed {
         until: suppressed.until,
         reason: SuppressionReason::Parent,
@@ -193,12 +194,12 @@ fn by_parent<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -> Optio
 
 /// If only one region checks a monitor, the region's own network may have failed. Its next check of
 /// another target shows that. Monitors that fail meanwhile are in the same notification.
-fn by_region(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
+fn by_region(candidate: &Candidate, now: Timestamp) -> Option<Stage<'static>> {
     let unseen = candidate.others_healthy_at.is_some_and(|at| at < candidate.started_at);
     (unseen && now - candidate.started_at < REGION_UNSEEN_MS).then_some(Stage::OpensSoon)
 }
 
-fn by_length(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
+fn by_length(candidate: &Candidate, now: Timestamp) -> Option<Stage<'static>> {
     let notify_at = candidate.notify_at.filter(|at| *at > now)?;
     Some(Stage::Suppressed {
         until: notify_at.min(now.saturating_add(RECHECK_MS)),
@@ -208,20 +209,20 @@ fn by_length(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
     })
 }
 
-fn not_fresh(now: i64) -> Stage<'static> {
+fn not_fresh(now: Timestamp) -> Stage<'static> {
     waits_for_votes("the results of its regions are too old", now)
 }
 
-fn waits_for_votes(why: &str, now: i64) -> Stage<'static> {
+fn waits_for_votes(why: &str, now: Timestamp) -> Stage<'static> {
     Stage::Suppressed {
-        until: now.saturating_add(1_000),
+        until: now.saturating_add(TimeDelta::from_secs(1)),
         reason: SuppressionReason::Votes,
         why: why.to_owned(),
         down: None,
     }
 }
 
-fn by_suppression(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
+fn by_suppression(candidate: &Candidate, now: Timestamp) -> Option<Stage<'static>> {
     let suppression = candidate.suppression.as_ref()?;
     let (reason, what) = match suppression.kind {
         SuppressionKind::Silence => (SuppressionReason::Silence, "silence"),

@@ -6,10 +6,11 @@
 use super::cause::{Cause, CauseKind, causes, together};
 use super::{Candidate, Input};
 use crate::correlation::Verdict;
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 
 /// How long a warning waits for others at most, ms.
-const GATHER_MS: i64 = 120_000;
+const GATHER_MS: TimeDelta = TimeDelta::from_mins(2);
 /// Why it waits.
 pub(super) const GATHERS: &str = "other warnings with its cause may follow";
 
@@ -39,7 +40,7 @@ impl<'a> Warnings<'a> {
     }
 
     /// Until when `candidate` waits for others. It waits once, and only if it is not alone.
-    pub(super) fn wait_of(&self, candidate: &Candidate, now: i64) -> Option<i64> {
+    pub(super) fn wait_of(&self, candidate: &Candidate, now: Timestamp) -> Option<Timestamp> {
         if candidate.verdict != Verdict::Degraded || candidate.is_collected {
             return None;
         }
@@ -48,6 +49,8 @@ impl<'a> Warnings<'a> {
         let mut others = causes.iter().filter_map(|cause| self.0.get(cause)).flatten();
         others
             .any(|other| other.name != candidate.name && together(start(other), start(candidate)))
-            .then(|| now.saturating_add(candidate.interval_ms.clamp(1, GATHER_MS)))
+            .then(|| {
+                now.saturating_add(candidate.interval_ms.clamp(TimeDelta::MILLISECOND, GATHER_MS))
+            })
     }
 }

@@ -2,16 +2,16 @@
 
 use super::Role;
 use crate::client_address::Network;
-use uuid::Uuid;
+use crate::ids::{OrganisationId, SessionId, UserId};
 
 /// A signed-in caller, as the database knows them at the moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Caller {
-    pub organisation: Uuid,
+    pub organisation: OrganisationId,
     /// The person, or the API token.
-    pub user: Uuid,
+    pub user: UserId,
     pub role: Role,
     /// The family of refresh tokens of this sign-in. A program has none.
-    pub family: Option<Uuid>,
+    pub family: Option<SessionId>,
     pub network: Network,
 }

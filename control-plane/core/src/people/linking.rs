@@ -5,6 +5,7 @@
 //! an older account if the provider does not say whether it is verified.
 
 use super::{Claims, Decision, Groups, Membership, Policy, Proof, Refusal, Role, RoleSource};
+use crate::time::Timestamp;
 
 /// An account of the provider's organisation that has the address, and is not linked.
 #[derive(Debug, Clone, Copy)]
@@ -14,12 +15,17 @@ pub struct LocalAccount {
     /// Whether an older account is known to have its own password.
     pub had_password: bool,
     /// Only an older account has it: the end of the time in which an unproven address links it.
-    pub link_until: Option<i64>,
+    pub link_until: Option<Timestamp>,
 }
 
 impl Policy {
     /// [`Decision::Admit`] and [`Decision::Revoke`] both link the account.
-    pub fn link_by_address(&self, claims: &Claims, account: LocalAccount, now: i64) -> Decision {
+    pub fn link_by_address(
+        &self,
+        claims: &Claims,
+        account: LocalAccount,
+        now: Timestamp,
+    ) -> Decision {
         let proof = claims.address.as_ref().map(|address| address.proof);
         let is_verified = proof == Some(Proof::Verified);
         let is_in_transition = proof == Some(Proof::Unstated)
@@ -58,17 +64,19 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::TimeDelta;
     use Decision::{Admit, Refuse, Revoke};
     use serde_json::{Value, json};
 
-    const NOW: i64 = 100;
+    const NOW: Timestamp = Timestamp::from_millis(100);
     const LOCAL: LocalAccount = LocalAccount {
         role: Role::Admin,
         has_second_factor: false,
         had_password: false,
         link_until: None,
     };
-    const OLDER: LocalAccount = LocalAccount { link_until: Some(NOW + 1), ..LOCAL };
+    const OLDER: LocalAccount =
+        LocalAccount { link_until: Some(NOW.saturating_add(TimeDelta::MILLISECOND)), ..LOCAL };
 
     #[test]
     fn address_links_only_with_proof_or_during_the_transition() {

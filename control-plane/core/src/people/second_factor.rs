@@ -1,5 +1,6 @@
 //! Codes of an authenticator (RFC 6238), and recovery codes for when it is lost.
 
+use crate::time::Timestamp;
 use rand::RngExt;
 use sha2::{Digest, Sha256};
 use totp_rs::{Builder, Secret, Totp};
@@ -41,9 +42,9 @@ impl SecondFactor {
 
     /// The step of `code`, if it is valid at the moment. A code works once, so the caller must
     /// accept only steps after the last one.
-    pub fn step(&self, code: &str, wall_ms: i64) -> Option<i64> {
+    pub fn step(&self, code: &str, wall_ms: Timestamp) -> Option<i64> {
         let digits: String = code.chars().filter(|one| !one.is_whitespace()).collect();
-        let seconds = u64::try_from(wall_ms / 1_000).ok()?;
+        let seconds = u64::try_from(wall_ms.as_secs()).ok()?;
         let step = self.totp().check(&digits, seconds)?;
         i64::try_from(step).ok()
     }
@@ -72,6 +73,7 @@ pub fn recovery_hash(code: &str) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::ts;
     use rand::SeedableRng;
     use rand::rngs::StdRng;
 
@@ -79,10 +81,10 @@ mod tests {
     #[test]
     fn codes_are_those_of_the_rfc() {
         let factor = SecondFactor::from_bytes(b"12345678901234567890".to_vec());
-        assert_eq!(factor.step("287 082", 59_000), Some(1));
-        assert_eq!(factor.step("081804", 1_111_111_109_000), Some(37_037_036));
-        assert_eq!(factor.step("081804", 1_111_111_300_000), None);
-        assert_eq!(factor.step("", 59_000), None);
+        assert_eq!(factor.step("287 082", ts(59_000)), Some(1));
+        assert_eq!(factor.step("081804", ts(1_111_111_109_000)), Some(37_037_036));
+        assert_eq!(factor.step("081804", ts(1_111_111_300_000)), None);
+        assert_eq!(factor.step("", ts(59_000)), None);
     }
 
     #[test]

@@ -4,6 +4,7 @@ use super::markdown::{head, inline, row};
 use super::{Event, Record};
 use crate::correlation::{RegionState, Scope};
 use crate::notification::phrase;
+use crate::time::Timestamp;
 use crate::time_text::{elapsed, utc};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +29,7 @@ pub(super) fn widest_outage(events: &[Event]) -> Option<String> {
     Some(worst(&widest.verdict, &widest.scope))
 }
 
-pub(super) fn section(record: &Record, now: i64) -> String {
+pub(super) fn section(record: &Record, now: Timestamp) -> String {
     let mut text = "## Impact\n\n".to_owned() + &head(["What", "Is"]);
     let lasted = elapsed(record.resolved_at.unwrap_or(now) - record.started_at);
     let ended = record.resolved_at.map_or_else(|| "not yet".to_owned(), utc);
@@ -55,8 +56,8 @@ pub(super) fn section(record: &Record, now: i64) -> String {
 }
 
 /// The verdicts and scopes over time.
-fn over_time(record: &Record, now: i64) -> String {
-    let mut held: Vec<(i64, &str, &str)> = Vec::new();
+fn over_time(record: &Record, now: Timestamp) -> String {
+    let mut held: Vec<(Timestamp, &str, &str)> = Vec::new();
     // A resolved event has the worst verdict and scope, not the last ones.
     for event in
         record.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
@@ -71,7 +72,7 @@ fn over_time(record: &Record, now: i64) -> String {
     let until = held.iter().skip(1).map(|(at, ..)| *at).chain([record.resolved_at.unwrap_or(now)]);
     for ((from, verdict, scope), until) in held.iter().zip(until) {
         let (verdict, scope) = (inline(verdict), inline(scope));
-        text += &row([&utc(*from), &verdict, &scope, &elapsed(until - from)]);
+        text += &row([&utc(*from), &verdict, &scope, &elapsed(until - *from)]);
     }
     text + "\n"
 }
@@ -79,8 +80,8 @@ fn over_time(record: &Record, now: i64) -> String {
 /// What one region saw during the incident.
 #[derive(Default)]
 struct RegionImpact<'a> {
-    from: Option<i64>,
-    well_at: Option<i64>,
+    from: Option<Timestamp>,
+    well_at: Option<Timestamp>,
     reasons: BTreeSet<&'a str>,
     message: Option<&'a str>,
 }

@@ -10,6 +10,7 @@ mod impact;
 mod markdown;
 
 use crate::correlation::RegionView;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
 use markdown::{head, inline, quote, row};
 
@@ -30,13 +31,13 @@ pub struct Record {
     /// The most frequent reason of the regions, in words.
     pub cause: Option<String>,
     pub summary: String,
-    pub started_at: i64,
-    pub opened_at: i64,
-    pub resolved_at: Option<i64>,
+    pub started_at: Timestamp,
+    pub opened_at: Timestamp,
+    pub resolved_at: Option<Timestamp>,
     /// The monitor is up, and the incident stays open because it flaps.
     pub is_settling: bool,
     /// When, and by whom.
-    pub acknowledged: Option<(i64, String)>,
+    pub acknowledged: Option<(Timestamp, String)>,
     pub events: Vec<Event>,
     pub evidence: Option<Evidence>,
     pub deliveries: Vec<DeliveryRecord>,
@@ -50,7 +51,7 @@ pub struct Record {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
     pub number: i64,
-    pub at: i64,
+    pub at: Timestamp,
     pub kind: String,
     pub verdict: String,
     pub scope: String,
@@ -70,16 +71,16 @@ pub struct DeliveryRecord {
     /// Empty if the channel has a single destination.
     pub recipient: String,
     /// When the notification was created.
-    pub made_at: i64,
+    pub made_at: Timestamp,
     /// A word of `DeliveryState`.
     pub state: String,
-    pub settled_at: Option<i64>,
+    pub settled_at: Option<Timestamp>,
     pub error: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Comment {
-    pub at: i64,
+    pub at: Timestamp,
     pub author: String,
     pub text: String,
 }
@@ -97,12 +98,12 @@ pub struct Member {
     pub name: String,
     pub state: String,
     pub scope: String,
-    pub started_at: i64,
-    pub resolved_at: Option<i64>,
+    pub started_at: Timestamp,
+    pub resolved_at: Option<Timestamp>,
 }
 
 /// The post-mortem of `record` at `now`.
-pub fn compose(record: &Record, now: i64) -> String {
+pub fn compose(record: &Record, now: Timestamp) -> String {
     let mut text = format!("# Post-mortem: {}\n\n", inline(&record.subject.1));
     text += &format!("{}\n\n", paragraph(record, now));
     text += &impact::section(record, now);
@@ -123,7 +124,7 @@ pub fn compose(record: &Record, now: i64) -> String {
     text
 }
 
-fn paragraph(record: &Record, now: i64) -> String {
+fn paragraph(record: &Record, now: Timestamp) -> String {
     let (kind, name) = &record.subject;
     // A line never begins with a text from outside.
     let joint = if inline(kind) == "latency" { " in " } else { " " };
@@ -153,7 +154,7 @@ fn paragraph(record: &Record, now: i64) -> String {
         text += &format!(" Most regions saw: {}.", inline(cause));
     }
     text += &match record.started_at - record.opened_at {
-        before if before > 0 => format!(
+        before if before > TimeDelta::ZERO => format!(
             " Before that, it failed in fewer regions than its quorum for {}",
             elapsed(before)
         ),
@@ -171,7 +172,7 @@ fn paragraph(record: &Record, now: i64) -> String {
         None => text += ", and no notification has been delivered.",
     }
     if let Some((at, who)) = &record.acknowledged {
-        let after = elapsed(at - record.started_at);
+        let after = elapsed(*at - record.started_at);
         text += &format!(" {} acknowledged it after {after}.", inline(who));
     }
     text

@@ -6,14 +6,15 @@
 use super::repair::overlap;
 use super::{Cause, KnownIncident, Outage, Repair, Window};
 use crate::correlation::{Evaluation, RegionState};
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
 
 /// The time from the first check that fails or is slow in any region, until all these regions are up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RegionFailure {
-    pub started_at: i64,
+    pub started_at: Timestamp,
     /// `None`: no check has shown its end.
-    pub ended_at: Option<i64>,
+    pub ended_at: Option<Timestamp>,
 }
 
 /// Follows the evaluations of a monitor in the order of their time.
@@ -26,7 +27,7 @@ pub(super) struct FailureFinder {
 
 impl FailureFinder {
     /// Takes the evaluation from `at` on.
-    pub(super) fn follow(&mut self, seen: &Evaluation, at: i64) {
+    pub(super) fn follow(&mut self, seen: &Evaluation, at: Timestamp) {
         let was_failing = !self.failing.is_empty();
         let is_kept = |name: &String| seen.regions.iter().any(|it| it.region == *name);
         self.failing.retain(is_kept);
@@ -61,7 +62,8 @@ pub fn earlier_ends(
         let is_seen = cause != Cause::Upgrade && incident.is_local && ended_at <= window.range.end;
         let is_share = cause == Cause::Late && outages.iter().any(|it| overlap(incident, it));
         let last = failures.iter().rfind(|failure| failure.started_at < ended_at)?;
-        let is_earlier = |at: &i64| (incident.started_at + 1..ended_at).contains(at);
+        let is_earlier =
+            |at: &Timestamp| (incident.started_at + TimeDelta::MILLISECOND..ended_at).contains(at);
         let recovered_at = Some(last.ended_at.filter(is_earlier)?);
         let span = Repair::Span { incident_id: incident.id, started_at: None, recovered_at };
         (is_seen || is_share).then_some(span)

@@ -31,6 +31,7 @@ mod window;
 use crate::correlation::{Evaluation, Verdict};
 use crate::history::{History, RegionAbility};
 use crate::recovery::End;
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
 use std::ops::Range;
 
@@ -55,11 +56,11 @@ pub struct Record {
 /// it. Pausing or deleting the monitor ends it too. Missing data does not.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outage {
-    pub started_at: i64,
+    pub started_at: Timestamp,
     /// `None`: it lasts beyond the range.
-    pub ended_at: Option<i64>,
+    pub ended_at: Option<Timestamp>,
     /// When every region was up after it, if that was before the next outage.
-    pub all_up_at: Option<i64>,
+    pub all_up_at: Option<Timestamp>,
     /// The regions when the most of them were down.
     pub worst: Evaluation,
     /// No region failed for a while since the previous outage, so an incident would have resolved.
@@ -71,7 +72,7 @@ pub struct Outage {
 }
 
 /// Scattered failures overlap for less than this, ms.
-const SHORTEST_NEWS_MS: i64 = 2_500;
+const SHORTEST_NEWS_MS: TimeDelta = TimeDelta::from_millis(2_500);
 
 impl Outage {
     /// Whether people hear of it afterwards, if the live verdict missed it with results in time.
@@ -100,16 +101,16 @@ pub fn record(mut history: History, stored: &[VerdictChange], window: &Window) -
 }
 
 /// The verdict of `changes` at a time.
-pub fn verdict_at(changes: &[VerdictChange], at: i64) -> Option<Verdict> {
+pub fn verdict_at(changes: &[VerdictChange], at: Timestamp) -> Option<Verdict> {
     change_at(changes, at).and_then(|(_, verdict)| verdict)
 }
 
-fn change_at(changes: &[VerdictChange], at: i64) -> Option<VerdictChange> {
+fn change_at(changes: &[VerdictChange], at: Timestamp) -> Option<VerdictChange> {
     changes[..changes.partition_point(|(since, _)| *since <= at)].last().copied()
 }
 
 /// The changes within `range`, beginning with the verdict at its start, and without repetitions.
-fn within(changes: &[VerdictChange], range: &Range<i64>) -> Vec<VerdictChange> {
+fn within(changes: &[VerdictChange], range: &Range<Timestamp>) -> Vec<VerdictChange> {
     let later = changes.iter().filter(|(at, _)| range.start < *at && *at < range.end);
     let mut found = vec![(range.start, verdict_at(changes, range.start))];
     found.extend(later);

@@ -5,6 +5,7 @@ use super::region::{States, past};
 use super::window::interval_ms;
 use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
 use crate::recovery::{End, Ending, FailedRegion, Proof};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Follows the evaluations of a monitor in the order of their time.
@@ -12,11 +13,11 @@ pub(super) struct OutageFinder<'a> {
     states: &'a States,
     pub(super) outages: Vec<Outage>,
     /// When an incident would have resolved, if the monitor stays up and no region fails.
-    resolves_at: Option<i64>,
+    resolves_at: Option<Timestamp>,
     /// That time has come since the last outage.
     has_recovered: bool,
     /// When the verdict of the open outage was last `down`, if it is not any more.
-    down_until: Option<i64>,
+    down_until: Option<Timestamp>,
     /// The regions that were down then.
     failed: Vec<FailedRegion>,
 }
@@ -34,7 +35,7 @@ impl<'a> OutageFinder<'a> {
     }
 
     /// Takes the evaluation from `at` on. A monitor that is not checked has none.
-    pub(super) fn follow(&mut self, seen: Option<(&MonitorSpec, Evaluation)>, at: i64) {
+    pub(super) fn follow(&mut self, seen: Option<(&MonitorSpec, Evaluation)>, at: Timestamp) {
         self.has_recovered |= self.resolves_at.is_some_and(|resolves_at| resolves_at <= at);
         let well = seen.as_ref().filter(|(_, it)| it.verdict == Verdict::Up && it.down == 0);
         self.resolves_at =
@@ -68,7 +69,7 @@ impl<'a> OutageFinder<'a> {
             (Some(outage), Some((spec, seen))) if !may_be_down(outage, &seen, self.states, at) => {
                 // Beside an offline region, the others recover in turn, which is no lack of data.
                 let interval = interval_ms(spec);
-                let end = self.down_until.filter(|until| at - until <= interval).unwrap_or(at);
+                let end = self.down_until.filter(|until| at - *until <= interval).unwrap_or(at);
                 outage.is_brief = end - outage.started_at < interval;
                 outage.ended_at = Some(end);
                 let proof = Proof::of_regions(&self.failed, &seen.regions);
@@ -84,12 +85,12 @@ impl<'a> OutageFinder<'a> {
 }
 
 /// How long the live verdict needs at most to see a recovery, ms.
-fn recovery_ms(spec: &MonitorSpec) -> i64 {
+fn recovery_ms(spec: &MonitorSpec) -> TimeDelta {
     interval_ms(spec).saturating_mul(i64::from(Thresholds::of(spec).recover_after) + 1)
 }
 
 /// Whether a quorum of regions is down, or was down when it lost its data during the outage.
-fn may_be_down(outage: &Outage, seen: &Evaluation, states: &States, at: i64) -> bool {
+fn may_be_down(outage: &Outage, seen: &Evaluation, states: &States, at: Timestamp) -> bool {
     let was_down = |region: &&RegionView| {
         let past = past(states, region.region_id, at);
         let last = past.iter().rposition(|one| one.state != RegionState::Unknown);

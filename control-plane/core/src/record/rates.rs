@@ -8,38 +8,39 @@ use super::region::{Check, judged_by};
 use crate::correlation::{CheckReport, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::failure_rate::{RateRule, RecentChecks};
 use crate::history::History;
+use crate::ids::RegionId;
+use crate::time::Timestamp;
 use crate::uptime::VerdictChange;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// The failure rates of a monitor over time.
 #[derive(Debug, Default)]
 pub(super) struct Rates {
     /// In order. `None`: the rate has ended.
-    changes: Vec<(i64, Option<Rate>)>,
+    changes: Vec<(Timestamp, Option<Rate>)>,
     /// By region: failures in a row that no rate explains.
-    outages: BTreeMap<Uuid, Vec<Range<i64>>>,
+    outages: BTreeMap<RegionId, Vec<Range<Timestamp>>>,
 }
 
 #[derive(Debug, Clone)]
 struct Rate {
-    regions: BTreeSet<Uuid>,
-    undecided: BTreeSet<Uuid>,
+    regions: BTreeSet<RegionId>,
+    undecided: BTreeSet<RegionId>,
     state: RegionState,
-    since: i64,
+    since: Timestamp,
     message: Option<String>,
 }
 
 impl Rates {
-    pub(super) fn find(history: &History, checks: &BTreeMap<Uuid, Vec<Check>>) -> Self {
+    pub(super) fn find(history: &History, checks: &BTreeMap<RegionId, Vec<Check>>) -> Self {
         let mut rates = Self::default();
         if !checks.values().flatten().any(|(_, check)| check.outcome == Outcome::Fail) {
             return rates;
         }
         let all = checks.iter().flat_map(|(id, checks)| checks.iter().map(move |one| (*id, one)));
-        let mut all: Vec<(Uuid, &Check)> = all.collect();
+        let mut all: Vec<(RegionId, &Check)> = all.collect();
         all.sort_by_key(|(_, (_, check))| check.started_at);
         let mut turns = history.turns().into_iter().peekable();
         let (mut recent, mut rule) = (RecentChecks::default(), None);
@@ -61,7 +62,7 @@ impl Rates {
         rates
     }
 
-    fn follow(&mut self, recent: &RecentChecks, at: i64) {
+    fn follow(&mut self, recent: &RecentChecks, at: Timestamp) {
         let known = self.changes.last().and_then(|(_, rate)| rate.as_ref());
         let present = recent.present();
         let is_same = present == known.map(|rate| (&rate.regions, rate.state, rate.since));
@@ -74,7 +75,7 @@ impl Rates {
             None => recent.ended_at().unwrap_or(at),
         };
         while self.changes.pop_if(|(then, _)| *then >= from).is_some() {}
-        let rate = |(regions, state, since): (&BTreeSet<Uuid>, _, _)| Rate {
+        let rate = |(regions, state, since): (&BTreeSet<RegionId>, _, _)| Rate {
             regions: regions.clone(),
             undecided: recent.undecided(),
             state,
@@ -84,23 +85,23 @@ impl Rates {
         self.changes.push((from, present.map(rate)));
     }
 
-    fn follow_outage(&mut self, region_id: Uuid, since: Option<i64>, at: i64) {
+    fn follow_outage(&mut self, region_id: RegionId, since: Option<Timestamp>, at: Timestamp) {
         let outages = self.outages.entry(region_id).or_default();
-        match (outages.last_mut().filter(|last| last.end == i64::MAX), since) {
-            (None, Some(since)) => outages.push(since..i64::MAX),
+        match (outages.last_mut().filter(|last| last.end == Timestamp::MAX), since) {
+            (None, Some(since)) => outages.push(since..Timestamp::MAX),
             (Some(open), None) => open.end = at,
             _ => {}
         }
     }
 
     /// The times at which a rate may change the state of a region.
-    pub(super) fn moments(&self) -> impl Iterator<Item = i64> {
+    pub(super) fn moments(&self) -> impl Iterator<Item = Timestamp> {
         let outages = self.outages.values().flatten().filter(|_| !self.changes.is_empty());
         self.changes.iter().map(|(at, _)| *at).chain(outages.flat_map(|it| [it.start, it.end]))
     }
 
     /// Gives a region with data the state of the rate that it has at this time.
-    pub(super) fn apply(&self, view: RegionView, at: i64) -> RegionView {
+    pub(super) fn apply(&self, view: RegionView, at: Timestamp) -> RegionView {
         let past = &self.changes[..self.changes.partition_point(|(since, _)| *since <= at)];
         let Some((region_id, (_, Some(rate)))) = view.region_id.zip(past.last()) else {
             return view;
@@ -125,7 +126,7 @@ impl Rates {
     }
 }
 
-fn rule_at(history: &History, at: i64) -> Option<RateRule> {
+fn rule_at(history: &History, at: Timestamp) -> Option<RateRule> {
     let spec = &history.in_force(at).filter(|revision| revision.spec.enabled)?.spec;
     let voters = history.regions_at(spec, at).into_iter().filter(|it| it.no_vote.is_none());
     RateRule::new(spec, &voters.map(|region| region.id).collect::<Vec<_>>())
@@ -135,7 +136,7 @@ fn rule_at(history: &History, at: i64) -> Option<RateRule> {
 /// region has failed briefly or twice, or the `stored` verdicts are degraded. Any failure counts
 /// if the live verdict has not seen it in time.
 pub fn may_have_rate(history: &History, stored: &[VerdictChange], cause: Cause) -> bool {
-    let mut regions: BTreeMap<Uuid, Vec<&CheckReport>> = BTreeMap::new();
+    let mut regions: BTreeMap<RegionId, Vec<&CheckReport>> = BTreeMap::new();
     for arrival in &history.arrivals {
         regions.entry(arrival.region_id).or_default().extend(arrival.step.check());
     }

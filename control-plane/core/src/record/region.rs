@@ -10,14 +10,15 @@ use crate::correlation::{
     Thresholds, Verdict, shows_ability,
 };
 use crate::history::{History, RegionAbility, Revision};
-use hyperverge_protocol::failure::FailureDetails;
+use crate::ids::{RegionId};
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::failure::{FailureDetails};
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// How long a result waits on its agent before it is sent, at most, ms.
-const UNSENT_MS: i64 = 3_000;
+const UNSENT_MS: TimeDelta = TimeDelta::from_secs(3);
 
 /// A check, with the revision that it checked.
 pub(super) type Check = (i64, CheckReport);
@@ -25,7 +26,7 @@ pub(super) type Check = (i64, CheckReport);
 /// A region enters a state.
 #[derive(Debug, Clone)]
 pub(super) struct Transition {
-    pub(super) at: i64,
+    pub(super) at: Timestamp,
     pub(super) state: RegionState,
     pub(super) reason: Option<String>,
     pub(super) message: Option<String>,
@@ -33,18 +34,21 @@ pub(super) struct Transition {
 }
 
 /// The transitions of each region, in order.
-pub(super) type States = BTreeMap<Uuid, Vec<Transition>>;
+pub(super) type States = BTreeMap<RegionId, Vec<Transition>>;
 
 /// The transitions of a region up to `at`.
-pub(super) fn past(states: &States, region_id: Option<Uuid>, at: i64) -> &[Transition] {
+pub(super) fn past(states: &States, region_id: Option<RegionId>, at: Timestamp) -> &[Transition] {
     let all = region_id.and_then(|id| states.get(&id)).map_or(&[][..], Vec::as_slice);
     &all[..all.partition_point(|transition| transition.at <= at)]
 }
 
 /// Takes the checks out of `history`, by region and in the order of their start. Adds the successes
 /// within `read` that agents only counted.
-pub(super) fn checks(history: &mut History, read: &Range<i64>) -> BTreeMap<Uuid, Vec<Check>> {
-    let mut found: BTreeMap<Uuid, Vec<Check>> = BTreeMap::new();
+pub(super) fn checks(
+    history: &mut History,
+    read: &Range<Timestamp>,
+) -> BTreeMap<RegionId, Vec<Check>> {
+    let mut found: BTreeMap<RegionId, Vec<Check>> = BTreeMap::new();
     for arrival in std::mem::take(&mut history.arrivals) {
         if let SlotReport::Check(check) = arrival.step {
             found.entry(arrival.region_id).or_default().push((arrival.revision, check));
@@ -57,8 +61,8 @@ pub(super) fn checks(history: &mut History, read: &Range<i64>) -> BTreeMap<Uuid,
                 && one.first_slot <= counted.first_slot
         });
         let Some(slots) = assignment.map(|assignment| assignment.slots) else { continue };
-        let first = counted.first_slot.max(slots.first_after(read.start - 1));
-        let last = counted.last_slot.min(slots.first_after(read.end - 1) - 1);
+        let first = counted.first_slot.max(slots.first_after(read.start - TimeDelta::MILLISECOND));
+        let last = counted.last_slot.min(slots.first_after(read.end - TimeDelta::MILLISECOND) - 1);
         let checks = (first..=last).map(|slot| (counted.revision, success(slots.due(slot))));
         found.entry(counted.region_id).or_default().extend(checks);
     }
@@ -70,14 +74,14 @@ pub(super) fn checks(history: &mut History, read: &Range<i64>) -> BTreeMap<Uuid,
     found
 }
 
-fn success(started_at: i64) -> CheckReport {
+fn success(started_at: Timestamp) -> CheckReport {
     let (outcome, reason, message) = (Outcome::Ok, None, None);
     CheckReport { slot: 0, confirmation: None, started_at, outcome, reason, message, failure: None }
 }
 
 /// The first check of each revision that shows that the region can check the target.
-pub(super) fn abilities(region_id: Uuid, checks: &[Check]) -> Vec<RegionAbility> {
-    let mut first: BTreeMap<i64, i64> = BTreeMap::new();
+pub(super) fn abilities(region_id: RegionId, checks: &[Check]) -> Vec<RegionAbility> {
+    let mut first: BTreeMap<i64, Timestamp> = BTreeMap::new();
     for (revision, check) in checks {
         if shows_ability(check.outcome, check.reason.as_deref()) == Some(true) {
             first.entry(*revision).or_insert(check.started_at);
@@ -95,7 +99,7 @@ pub(super) fn abilities(region_id: Uuid, checks: &[Check]) -> Vec<RegionAbility>
 /// The transitions of a region, in order. `before` is the verdict before the first check.
 pub(super) fn states(
     history: &History,
-    region_id: Uuid,
+    region_id: RegionId,
     checks: Vec<Check>,
     before: Option<Verdict>,
     window: &Window,
@@ -103,7 +107,7 @@ pub(super) fn states(
     let transitions = Vec::new();
     let mut timeline = Timeline { history, region_id, last: None, row: None, transitions };
     if let (Some(verdict), Some(revision)) = (before, history.in_force(window.read.start)) {
-        timeline.begin(revision, verdict, window.read.start - 1);
+        timeline.begin(revision, verdict, window.read.start - TimeDelta::MILLISECOND);
     }
     for (number, mut check) in checks {
         let at = check.started_at;
@@ -123,8 +127,8 @@ pub(super) fn states(
 /// monitor has lost.
 pub(super) fn judged_by(
     history: &History,
-    (region_id, number): (Uuid, i64),
-    at: i64,
+    (region_id, number): (RegionId, i64),
+    at: Timestamp,
 ) -> Option<&Revision> {
     let checked = history.revision(number)?;
     let newest = history.revisions.iter().rfind(|one| one.created_at <= at);
@@ -141,7 +145,7 @@ const UNTRUSTED: &str = "unsupported_distrust";
 
 struct Timeline<'a> {
     history: &'a History,
-    region_id: Uuid,
+    region_id: RegionId,
     /// The newest counted check, and its revision.
     last: Option<(Newest, &'a Revision)>,
     row: Option<StateRow>,
@@ -151,7 +155,7 @@ struct Timeline<'a> {
 impl<'a> Timeline<'a> {
     /// Assumes that the region had the state of `verdict`. That matters only if its results
     /// alternate, because any streak overrules it.
-    fn begin(&mut self, revision: &'a Revision, verdict: Verdict, at: i64) {
+    fn begin(&mut self, revision: &'a Revision, verdict: Verdict, at: Timestamp) {
         let (outcome, checks) = match verdict {
             Verdict::Up => (Outcome::Ok, 1),
             Verdict::Degraded => (Outcome::Degraded, 1),
@@ -159,7 +163,10 @@ impl<'a> Timeline<'a> {
             Verdict::Unknown => return,
         };
         for earlier in (0..i64::from(checks)).rev() {
-            self.count(revision, CheckReport { outcome, ..success(at - earlier) });
+            self.count(
+                revision,
+                CheckReport { outcome, ..success(at - TimeDelta::from_millis(earlier)) },
+            );
         }
     }
 
@@ -169,7 +176,7 @@ impl<'a> Timeline<'a> {
         if let Some((last, before)) = self.last {
             // The counter takes checks one after the other.
             (check.slot, check.started_at) =
-                (last.slot + 1, check.started_at.max(last.started_at + 1));
+                (last.slot + 1, check.started_at.max(last.started_at + TimeDelta::MILLISECOND));
             newest = Some(last);
             if revision.number > before.number {
                 newest = self.revise(revision, last, &check);
@@ -206,7 +213,7 @@ impl<'a> Timeline<'a> {
             return None;
         }
         // The older revision's `stale_after` has judged the gap before this check.
-        let started_at = check.started_at - 1;
+        let started_at = check.started_at - TimeDelta::MILLISECOND;
         if let Some(row) = &mut self.row {
             (row.revision, row.observed_at) = (revision.number, Some(started_at));
         }
@@ -214,7 +221,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Ends the state if the monitor was paused, or no check came for too long, before `now`.
-    fn wait_until(&mut self, now: i64) {
+    fn wait_until(&mut self, now: Timestamp) {
         let Some((last, revision)) = self.last else { return };
         let paused = self.history.paused_after(revision.number).filter(|at| *at <= now);
         let gap = paused.unwrap_or(now) - last.started_at;
@@ -239,7 +246,7 @@ impl<'a> Timeline<'a> {
         });
     }
 
-    fn revoked_within(&self, time: Range<i64>) -> Option<i64> {
+    fn revoked_within(&self, time: Range<Timestamp>) -> Option<Timestamp> {
         let own = self.history.revocations.iter().filter(|one| one.region_id == self.region_id);
         own.map(|one| one.from).filter(|at| time.contains(at)).min()
     }

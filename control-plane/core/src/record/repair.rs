@@ -1,20 +1,21 @@
 //! Makes incidents follow the record: each outage has one, with the outage's span.
 
 use super::{Cause, Outage, Window};
+use crate::ids::IncidentId;
 use crate::recovery::End;
-use uuid::Uuid;
+use crate::time::Timestamp;
 
 /// An incident of the monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownIncident {
-    pub id: Uuid,
-    pub started_at: i64,
+    pub id: IncidentId,
+    pub started_at: Timestamp,
     /// When its outage ended, or else when it resolved. `None` while it is open.
-    pub ended_at: Option<i64>,
+    pub ended_at: Option<Timestamp>,
     /// When it last reached its quorum or widened. `None`: it was never down.
-    pub last_down_at: Option<i64>,
+    pub last_down_at: Option<Timestamp>,
     /// When people were first notified that it is down.
-    pub notified_at: Option<i64>,
+    pub notified_at: Option<Timestamp>,
     pub flaps: bool,
     /// It is about a failure rate, and has the span of that.
     pub is_rate: bool,
@@ -28,9 +29,9 @@ pub enum Repair<'a> {
     /// The outage is over, and has no incident.
     Missing(&'a Outage),
     /// The span of an incident, as far as the record shows it.
-    Span { incident_id: Uuid, started_at: Option<i64>, recovered_at: Option<i64> },
+    Span { incident_id: IncidentId, started_at: Option<Timestamp>, recovered_at: Option<Timestamp> },
     /// The live verdict has missed a recovery. The open incident ends, and `next` gets its own.
-    Split { recovered_at: i64, end: End, next: &'a Outage },
+    Split { recovered_at: Timestamp, end: End, next: &'a Outage },
 }
 
 /// Compares the outages of a window with the incidents that touch it.
@@ -41,7 +42,7 @@ pub fn repairs<'a>(
     cause: Cause,
 ) -> Vec<Repair<'a>> {
     let is_late = cause == Cause::Late;
-    let owners: Vec<Option<Uuid>> =
+    let owners: Vec<Option<IncidentId>> =
         outages.iter().map(|outage| owner(outage, incidents, window, is_late)).collect();
     let mut repairs = Vec::new();
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
@@ -51,7 +52,7 @@ pub fn repairs<'a>(
         repairs.extend(of_incident(incident, own, window, cause));
         repairs.extend(earlier.iter().copied().map(Repair::Missing));
     }
-    let is_missing = |(outage, owner): &(&Outage, &Option<Uuid>)| {
+    let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
         // The incident below the quorum already reports a brief overlap of its regions.
         let was_seen = (!is_late && !outage.is_news()) || outage.worst.is_rate();
         // The live verdict may have taken it for a part of the rate.
@@ -118,9 +119,9 @@ fn owner(
     incidents: &[KnownIncident],
     window: &Window,
     is_late: bool,
-) -> Option<Uuid> {
+) -> Option<IncidentId> {
     let reports = |incident: &&KnownIncident| {
-        let is_separate = |down_at: i64| {
+        let is_separate = |down_at: Timestamp| {
             is_late && down_at < outage.started_at && outage.ended_at.is_some() && !incident.flaps
         };
         // Nobody knows yet whether the outage lasts until an incident after the window.
@@ -144,11 +145,11 @@ fn span(
     incident: &KnownIncident,
     (first, last): (&Outage, &Outage),
     window: &Window,
-) -> (Option<i64>, Option<i64>) {
+) -> (Option<Timestamp>, Option<Timestamp>) {
     let range = &window.range;
     let sees_start = first.started_at < incident.started_at
         || (range.start < first.started_at && range.start <= incident.started_at);
-    let sees_end = |end: &i64| {
+    let sees_end = |end: &Timestamp| {
         window.is_last()
             || incident.ended_at.is_some_and(|known| known <= range.end)
             || (!incident.flaps && incident.last_down_at <= Some(*end))

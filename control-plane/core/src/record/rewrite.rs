@@ -2,13 +2,14 @@
 
 use super::{verdict_at, within};
 use crate::correlation::Verdict;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::utc;
 use crate::uptime::VerdictChange;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// Shorter corrections are not worth an explanation, ms.
-const NOTABLE_MS: i64 = 1_000;
+const NOTABLE_MS: TimeDelta = TimeDelta::from_secs(1);
 /// How many corrections of one step are kept for explanations.
 const CORRECTIONS: usize = 100;
 
@@ -20,20 +21,20 @@ pub struct Rewrite {
     pub changes: Option<Vec<VerdictChange>>,
     pub corrections: Vec<Correction>,
     /// Since when the record has its last verdict, if the live path wrote another one ahead.
-    pub differs_since: Option<i64>,
+    pub differs_since: Option<Timestamp>,
 }
 
 /// A time whose verdict was corrected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Correction {
-    pub range: Range<i64>,
+    pub range: Range<Timestamp>,
     pub before: Option<Verdict>,
     pub after: Option<Verdict>,
 }
 
 impl Correction {
     /// Says what was corrected at the time `corrected_at`.
-    pub fn sentence(&self, corrected_at: i64) -> String {
+    pub fn sentence(&self, corrected_at: Timestamp) -> String {
         let word = |verdict: Option<Verdict>| verdict.map_or("not checked", Verdict::as_str);
         format!(
             "At {}, the history was corrected from the checks: from {} to {}, it says {} instead of {}.",
@@ -50,12 +51,15 @@ impl Correction {
 pub fn rewrite(
     stored: &[VerdictChange],
     computed: &[VerdictChange],
-    range: &Range<i64>,
+    range: &Range<Timestamp>,
 ) -> Rewrite {
     let (since, last) = computed.last().copied().unwrap_or((range.start, None));
     // The live path writes nothing for a monitor that has never had a verdict.
     let ahead = verdict_at(stored, range.end).or(last.filter(|last| *last == Verdict::Unknown));
-    let mut changes = vec![(range.start - 1, verdict_at(stored, range.start - 1))];
+    let mut changes = vec![(
+        range.start - TimeDelta::MILLISECOND,
+        verdict_at(stored, range.start - TimeDelta::MILLISECOND),
+    )];
     changes.extend(computed.iter().copied().chain([(range.end, ahead)]));
     changes.dedup_by_key(|(_, verdict)| *verdict);
     changes.remove(0);
@@ -70,10 +74,10 @@ pub fn rewrite(
 fn corrections(
     stored: &[VerdictChange],
     computed: &[VerdictChange],
-    range: &Range<i64>,
+    range: &Range<Timestamp>,
 ) -> Vec<Correction> {
     let moments = stored.iter().chain(computed).map(|(at, _)| *at).chain([range.end]);
-    let moments: Vec<i64> = moments.collect::<BTreeSet<i64>>().into_iter().collect();
+    let moments: Vec<Timestamp> = moments.collect::<BTreeSet<Timestamp>>().into_iter().collect();
     let compared = moments.windows(2).map(|pair| Correction {
         range: pair[0]..pair[1],
         before: verdict_at(stored, pair[0]),

@@ -9,6 +9,7 @@ use crate::correlation::{
     DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict, evaluate_votes,
 };
 use crate::history::{History, PastRegion};
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeSet;
@@ -19,7 +20,7 @@ pub(super) fn sweep(
     stored: &[VerdictChange],
     window: &Window,
 ) -> Record {
-    let mut moments: BTreeSet<i64> = history.turns().into_iter().collect();
+    let mut moments: BTreeSet<Timestamp> = history.turns().into_iter().collect();
     moments.extend(states.values().flatten().map(|transition| transition.at));
     moments.extend(rates.moments());
     moments.extend(stored.iter().map(|(since, _)| *since).chain([window.read.start]));
@@ -67,7 +68,7 @@ fn evaluation(
     history: &History,
     (states, rates): (&States, &Rates),
     spec: &MonitorSpec,
-    at: i64,
+    at: Timestamp,
 ) -> Evaluation {
     let view = |region: PastRegion<'_>| {
         let transition = past(states, region.id, at).last();
@@ -101,7 +102,10 @@ fn skip_first_wait(changes: &mut [VerdictChange], history: &History, window: &Wi
     for place in 0..changes.len() {
         let (at, verdict) = changes[place];
         let enabled = |at| history.in_force(at).filter(|revision| revision.spec.enabled);
-        let Some(begun) = enabled(at).filter(|_| enabled(at - 1).is_none()) else { continue };
+        let Some(begun) = enabled(at).filter(|_| enabled(at - TimeDelta::MILLISECOND).is_none())
+        else {
+            continue;
+        };
         let until = changes.get(place + 1).map_or(window.complete_through, |(next, _)| *next);
         let is_short = until - at <= Thresholds::of(&begun.spec).stale_after_ms;
         if verdict == Some(Verdict::Unknown) && is_short {

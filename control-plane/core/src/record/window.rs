@@ -3,23 +3,24 @@
 use super::Rewrite;
 use crate::correlation::Thresholds;
 use crate::history::Revision;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::ops::Range;
 
 /// A result that arrives this long after its check has ended is late, ms. Agents send a batch at
 /// least every ten seconds.
-pub const LATE_AFTER_MS: i64 = 30_000;
+pub const LATE_AFTER_MS: TimeDelta = TimeDelta::from_secs(30);
 /// How long the notification of an end waits at most for late results, ms.
-pub const HOLD_MS: i64 = 75_000;
+pub const HOLD_MS: TimeDelta = TimeDelta::from_secs(75);
 /// How long a mark waits for agents that are online but still send their backlog, ms.
-const BACKLOG_WAIT_MS: i64 = 600_000;
+const BACKLOG_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
 /// How long a mark waits for a pause if the monitor keeps changing, ms.
-const CHANGES_WAIT_MS: i64 = 15_000;
+const CHANGES_WAIT_MS: TimeDelta = TimeDelta::from_secs(15);
 /// How far an agent without a backlog may be behind, ms: the longest timeout, and one batch.
-const BEHIND_MS: i64 = 75_000;
+const BEHIND_MS: TimeDelta = TimeDelta::from_secs(75);
 /// The shortest and the longest pause before a mark is tried again, ms.
-const RETRY_MS: (i64, i64) = (1_000, 300_000);
+const RETRY_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(1), TimeDelta::from_mins(5));
 /// About how many checks of a region one step computes.
 const STEP_CHECKS: i64 = 8_000;
 /// Over how many intervals a check can influence the verdict at most.
@@ -45,34 +46,34 @@ words!(Cause, "cause of a mark", Upgrade = "upgrade", Change = "change", Late = 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
     pub cause: Cause,
-    pub from: i64,
-    pub until: i64,
+    pub from: Timestamp,
+    pub until: Timestamp,
     /// Since when it waits.
-    pub marked_at: i64,
+    pub marked_at: Timestamp,
 }
 
 /// The part of a record that one step computes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Window {
-    pub range: Range<i64>,
+    pub range: Range<Timestamp>,
     /// The checks that influence `range` were due within this time.
-    pub read: Range<i64>,
+    pub read: Range<Timestamp>,
     /// No earlier results are expected any more. A gap after it may still be filled.
-    pub complete_through: i64,
+    pub complete_through: Timestamp,
 }
 
 impl Mark {
     /// Whether the results are complete enough. Online agents have reported everything up to
     /// `complete_through`.
-    pub fn is_ready(&self, complete_through: i64, now: i64) -> bool {
+    pub fn is_ready(&self, complete_through: Timestamp, now: Timestamp) -> bool {
         let waited = now - self.marked_at;
         complete_through >= self.until
             || (waited >= CHANGES_WAIT_MS && now - complete_through <= BEHIND_MS)
-            || !(0..BACKLOG_WAIT_MS).contains(&waited)
+            || !(TimeDelta::ZERO..BACKLOG_WAIT_MS).contains(&waited)
     }
 
     /// When to try again. The pause grows while the mark waits.
-    pub fn retry_at(&self, now: i64) -> i64 {
+    pub fn retry_at(&self, now: Timestamp) -> Timestamp {
         now + ((now - self.marked_at) / 8).clamp(RETRY_MS.0, RETRY_MS.1)
     }
 
@@ -81,9 +82,9 @@ impl Mark {
     pub fn window(
         &self,
         revisions: &[Revision],
-        kept_from: i64,
-        complete_through: i64,
-        now: i64,
+        kept_from: Timestamp,
+        complete_through: Timestamp,
+        now: Timestamp,
     ) -> Option<Window> {
         let first = revisions.first()?;
         let begun = revisions.partition_point(|revision| revision.created_at <= self.from);
@@ -94,9 +95,10 @@ impl Mark {
         let step = specs().map(interval_ms).min()?.saturating_mul(STEP_CHECKS);
         // An agent that stays behind must not stop the record for ever.
         let complete_through = complete_through.clamp(now - BACKLOG_WAIT_MS, now);
-        let last = if self.cause == Cause::Upgrade { self.until } else { i64::MAX };
+        let last = if self.cause == Cause::Upgrade { self.until } else { Timestamp::MAX };
         let end = start.max(self.from).saturating_add(step).min(complete_through).min(last);
-        let read = start.saturating_sub(influence)..end.saturating_add(influence).min(now + 1);
+        let read = start.saturating_sub(influence)
+            ..end.saturating_add(influence).min(now + TimeDelta::MILLISECOND);
         (start < end).then_some(Window { range: start..end, read, complete_through })
     }
 
@@ -127,7 +129,7 @@ impl Window {
     /// The same with the reach of a failure rate, which counts from long before the check that shows
     /// it. All inputs from `kept_from` on are stored.
     #[must_use]
-    pub fn widened(&self, revisions: &[Revision], kept_from: i64, now: i64) -> Self {
+    pub fn widened(&self, revisions: &[Revision], kept_from: Timestamp, now: Timestamp) -> Self {
         let Some((first, last)) = revisions.first().zip(revisions.last()) else {
             return self.clone();
         };
@@ -135,7 +137,12 @@ impl Window {
         let earliest = earliest(first, kept_from, reach).min(self.range.start);
         let start = self.range.start.saturating_sub(reach).max(earliest);
         let read_from = start.saturating_sub(reach).max(kept_from).min(self.read.start);
-        let read_until = self.range.end.saturating_add(reach).min(now + 1).max(self.read.end);
+        let read_until = self
+            .range
+            .end
+            .saturating_add(reach)
+            .min(now + TimeDelta::MILLISECOND)
+            .max(self.read.end);
         Self { range: start..self.range.end, read: read_from..read_until, ..*self }
     }
 
@@ -146,7 +153,7 @@ impl Window {
 }
 
 /// From when on everything is stored that influences the verdict. `first` is the oldest revision.
-fn earliest(first: &Revision, kept_from: i64, influence: i64) -> i64 {
+fn earliest(first: &Revision, kept_from: Timestamp, influence: TimeDelta) -> Timestamp {
     match first.number == 1 && kept_from <= first.created_at {
         true => first.created_at,
         false => kept_from.max(first.created_at).saturating_add(influence),
@@ -154,14 +161,14 @@ fn earliest(first: &Revision, kept_from: i64, influence: i64) -> i64 {
 }
 
 /// How far before and after its start a check can influence the verdict, ms.
-fn influence_ms(spec: &MonitorSpec) -> i64 {
+fn influence_ms(spec: &MonitorSpec) -> TimeDelta {
     let Thresholds { fail_after, recover_after, stale_after_ms } = Thresholds::of(spec);
     let checks = i64::from(fail_after) + i64::from(recover_after) + 1;
-    let timeout = i64::try_from(spec.timeout().0.as_millis()).unwrap_or(i64::MAX);
+    let timeout = TimeDelta::from_std(spec.timeout().0);
     let streaks = interval_ms(spec).max(timeout).saturating_mul(checks);
     stale_after_ms.saturating_add(streaks).min(interval_ms(spec).saturating_mul(INFLUENCE_CHECKS))
 }
 
-pub(super) fn interval_ms(spec: &MonitorSpec) -> i64 {
-    i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX).max(1)
+pub(super) fn interval_ms(spec: &MonitorSpec) -> TimeDelta {
+    TimeDelta::from_std(spec.interval.0).max(TimeDelta::MILLISECOND)
 }

@@ -1,6 +1,7 @@
 //! A good observation that is newer than a failure.
 
 use crate::correlation::{RegionState, RegionView};
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// Shows that a failure is over. Only an observation makes one, and no recovery is without one.
@@ -17,7 +18,7 @@ pub struct FailedRegion {
 impl Proof {
     /// The proof of the newest good observation, if it is not older than the failure. A failure in
     /// the future comes from before the clock was set back.
-    pub fn after(good_at: Option<i64>, failed_at: i64, now: i64) -> Option<Self> {
+    pub fn after(good_at: Option<Timestamp>, failed_at: Timestamp, now: Timestamp) -> Option<Self> {
         good_at.filter(|at| *at >= failed_at || failed_at > now).map(|_| Self(()))
     }
 

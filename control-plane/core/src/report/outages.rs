@@ -1,5 +1,6 @@
 //! Lists the outages of a monitor, with their incidents.
 
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{CorrectionKind, MonitorPast, OutageIncident, State, Timeline, overlap};
 use std::ops::Range;
 
@@ -7,38 +8,40 @@ use std::ops::Range;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedOutage<'a> {
     /// Its whole span. One that goes on ends at `i64::MAX`.
-    pub time: Range<i64>,
+    pub time: Range<Timestamp>,
     /// The part that lowers the uptime of the report, ms.
-    pub counted_ms: i64,
+    pub counted_ms: TimeDelta,
     /// No check saw it.
     pub is_added: bool,
     /// Pausing, deleting, another quorum and missing data are no recovery.
-    pub recovered_after_ms: Option<i64>,
+    pub recovered_after_ms: Option<TimeDelta>,
     pub incident: Option<&'a OutageIncident>,
-    pub acknowledged_after_ms: Option<i64>,
+    pub acknowledged_after_ms: Option<TimeDelta>,
 }
 
 /// The outages that touch `times`, in order. Those in maintenance or excluded are listed too.
 pub fn outages<'a>(
     past: &MonitorPast,
     incidents: &'a [OutageIncident],
-    times: &[Range<i64>],
+    times: &[Range<Timestamp>],
 ) -> Vec<ReportedOutage<'a>> {
     let added = Timeline::during(&past.times(CorrectionKind::Outage), State::Down);
     let (all, counted) = (past.record.zip(&added, Ord::max), past.corrected().within(times));
     let mut found: Vec<ReportedOutage<'_>> = Vec::new();
-    for mut time in all.outages(i64::MIN..i64::MAX) {
+    for mut time in all.outages(Timestamp::MIN..Timestamp::MAX) {
         let incident = incidents.iter().find(|it| !overlap(&it.time, &time).is_empty());
         let has_same_incident =
             |it: &ReportedOutage<'_>| incident.is_some() && it.incident == incident;
         // An outage goes on through a time without data.
         let earlier = found.pop_if(|last| {
-            has_same_incident(last) && all.spent(last.time.end..time.start).known() == 0
+            has_same_incident(last)
+                && all.spent(last.time.end..time.start).known() == TimeDelta::ZERO
         });
         time.start = earlier.map_or(time.start, |earlier| earlier.time.start);
-        let is_unresolved = all.spans(time.end..i64::MAX).all(|(_, it)| it == State::Unresolved);
-        if is_unresolved && incident.is_some_and(|it| it.time.end == i64::MAX) {
-            time.end = i64::MAX;
+        let is_unresolved =
+            all.spans(time.end..Timestamp::MAX).all(|(_, it)| it == State::Unresolved);
+        if is_unresolved && incident.is_some_and(|it| it.time.end == Timestamp::MAX) {
+            time.end = Timestamp::MAX;
         }
         // A flapping monitor has several outages in one incident, and one acknowledgement.
         let first = incident.filter(|_| !found.last().is_some_and(has_same_incident));
@@ -46,12 +49,12 @@ pub fn outages<'a>(
         let is_unrecovered = incident.is_some_and(|it| it.is_unrecovered);
         let has_recovered = (matches!(all.at(time.end), State::Up | State::Degraded)
             && !is_unrecovered)
-            || added.at(time.end - 1) == State::Down;
+            || added.at(time.end - TimeDelta::MILLISECOND) == State::Down;
         found.push(ReportedOutage {
             counted_ms: counted.spent(time.clone()).down,
             is_added: past.record.outages(time.clone()).next().is_none(),
             recovered_after_ms: has_recovered.then(|| time.end - time.start),
-            acknowledged_after_ms: acknowledged_at.map(|at| (at - time.start).max(0)),
+            acknowledged_after_ms: acknowledged_at.map(|at| (at - time.start).max(TimeDelta::ZERO)),
             incident,
             time,
         });

@@ -5,6 +5,7 @@ use crate::notification::suppression::line_problem;
 use crate::notification::{Labels, check_recipients, check_time_zone, list};
 use crate::selection::Selection;
 use crate::status_page::TITLE_CHARS;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::limits::NAME_BYTES;
 use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
@@ -12,9 +13,9 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use std::ops::Range;
 
-const MINUTE_MS: i64 = 60_000;
+const MINUTE_MS: TimeDelta = TimeDelta::from_mins(1);
 /// A report waits this long after its period, so that late results are in it, ms.
-const DELAY_MS: i64 = 60 * MINUTE_MS;
+const DELAY_MS: TimeDelta = TimeDelta::from_mins(60);
 /// They take about three days.
 const ATTEMPTS: i64 = 75;
 
@@ -67,7 +68,7 @@ impl ScheduleSpec {
     }
 
     /// The first period whose report is due later than `after`, and when it is due.
-    pub fn next(&self, after: i64) -> (Range<i64>, i64) {
+    pub fn next(&self, after: Timestamp) -> (Range<Timestamp>, Timestamp) {
         let period = self.calendar().period(self.every, after - DELAY_MS);
         let due_at = period.end + DELAY_MS;
         (period, due_at)
@@ -86,6 +87,6 @@ impl ScheduleSpec {
 }
 
 /// When a mail is tried again after `attempts` failures. The pause doubles up to about an hour.
-pub fn retry_at(attempts: i64, now: i64) -> Option<i64> {
-    (attempts < ATTEMPTS).then(|| now + (MINUTE_MS << (attempts - 1).clamp(0, 6)))
+pub fn retry_at(attempts: i64, now: Timestamp) -> Option<Timestamp> {
+    (attempts < ATTEMPTS).then(|| now + MINUTE_MS * (1 << (attempts - 1).clamp(0, 6)))
 }

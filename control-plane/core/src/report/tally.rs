@@ -2,23 +2,24 @@
 
 use super::outages;
 use crate::series::Histogram;
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorPast, OutageIncident, TimeSpent};
 use std::ops::Range;
 
 /// The mean of some durations.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Mean {
-    sum_ms: i64,
+    sum_ms: TimeDelta,
     count: i64,
 }
 
 impl Mean {
-    pub fn ms(self) -> Option<i64> {
-        self.sum_ms.checked_div(self.count)
+    pub fn ms(self) -> Option<TimeDelta> {
+        self.sum_ms.as_millis().checked_div(self.count).map(TimeDelta::from_millis)
     }
 
-    fn add(&mut self, ms: Option<i64>) {
-        self.sum_ms += ms.unwrap_or(0);
+    fn add(&mut self, ms: Option<TimeDelta>) {
+        self.sum_ms += ms.unwrap_or(TimeDelta::ZERO);
         self.count += i64::from(ms.is_some());
     }
 }
@@ -30,7 +31,7 @@ pub struct Tally {
     pub time: TimeSpent,
     /// Without corrections.
     pub measured: TimeSpent,
-    pub unchecked_ms: i64,
+    pub unchecked_ms: TimeDelta,
     pub checks: Histogram,
     /// The outages that lower the uptime.
     pub outages: usize,
@@ -44,7 +45,7 @@ impl Tally {
         &mut self,
         past: &MonitorPast,
         incidents: &[OutageIncident],
-        times: &[Range<i64>],
+        times: &[Range<Timestamp>],
     ) {
         let (corrected, measured) = (past.corrected(), past.measured());
         self.monitors += 1;
@@ -55,7 +56,9 @@ impl Tally {
             self.measured += measured.spent(time.clone());
             self.unchecked_ms += time.end - time.start - checked;
         }
-        let counted = outages(past, incidents, times).into_iter().filter(|it| it.counted_ms > 0);
+        let counted = outages(past, incidents, times)
+            .into_iter()
+            .filter(|it| it.counted_ms > TimeDelta::ZERO);
         for outage in counted {
             self.outages += 1;
             self.to_acknowledge.add(outage.acknowledged_after_ms);

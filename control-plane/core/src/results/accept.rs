@@ -6,29 +6,30 @@ use super::{
     RejectedRow, SKEW_MS, missed_word,
 };
 use crate::correlation::{CheckReport, ConfirmationMark, SlotReport};
-use hyperverge_protocol::failure::FailureDetails;
+use crate::ids::{BootId, ConfirmationId, MonitorId};
+use crate::time::{Micros, Timestamp, TimestampMicros};
+use hyperverge_protocol::failure::{FailureDetails};
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, ResultRow};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Everything that one agent was asked to check in one region.
 #[derive(Debug)]
 pub struct RowValidator {
     /// By monitor and revision.
-    assigned: BTreeMap<(Uuid, i64), Vec<AssignedSlots>>,
-    confirmations: BTreeMap<Uuid, ConfirmationOrder>,
+    assigned: BTreeMap<(MonitorId, i64), Vec<AssignedSlots>>,
+    confirmations: BTreeMap<ConfirmationId, ConfirmationOrder>,
     /// If rows cannot be dated, their times count from this boot of the host.
-    undated_boot: Option<Uuid>,
-    now: i64,
+    undated_boot: Option<BootId>,
+    now: Timestamp,
 }
 
 impl RowValidator {
     /// Takes the current and ended assignments and confirmations of the monitors in a batch.
     pub fn new(
         assigned: impl IntoIterator<Item = AssignedSlots>,
-        confirmations: BTreeMap<Uuid, ConfirmationOrder>,
-        undated_boot: Option<Uuid>,
-        now: i64,
+        confirmations: BTreeMap<ConfirmationId, ConfirmationOrder>,
+        undated_boot: Option<BootId>,
+        now: Timestamp,
     ) -> Self {
         let mut by_revision: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for slots in assigned {
@@ -43,7 +44,10 @@ impl RowValidator {
         let confirmation = self.confirmation(monitor_id, row)?;
         // The due time comes from the slot, so that a slot has one key whatever its agent reports.
         let (revision, due_us) = match confirmation {
-            Some(_) => (self.assigned(monitor_id, row.revision)?.0, row.due_us),
+            Some(_) => (
+                self.assigned(monitor_id, row.revision)?.0,
+                TimestampMicros::from_micros(row.due_us),
+            ),
             None => self.owned(monitor_id, row.revision, row.slot, row.slot)?,
         };
         self.check_times(monitor_id, revision, row)?;
@@ -54,16 +58,23 @@ impl RowValidator {
             revision,
             slot: row.slot,
             // Undated slots are numbered from a boot, so two boots must not collide.
-            burst_id: confirmation.map(|mark| mark.id).or(self.undated_boot).unwrap_or(Uuid::nil()),
+            burst_id: confirmation
+                .map(|mark| mark.id)
+                .or(self.undated_boot.map(|boot| ConfirmationId::from_uuid(boot.as_uuid())))
+                .unwrap_or(ConfirmationId::nil()),
             burst_index: confirmation.map_or(0, |mark| i64::from(mark.index)),
-            due_us: if self.undated_boot.is_some() { row.due_us } else { due_us },
+            due_us: if self.undated_boot.is_some() {
+                TimestampMicros::from_micros(row.due_us)
+            } else {
+                due_us
+            },
             ..seen
         };
         let report = self.undated_boot.is_none().then(|| {
             SlotReport::Check(CheckReport {
                 slot: row.slot,
                 confirmation,
-                started_at: row.started_us.div_euclid(1_000),
+                started_at: TimestampMicros::from_micros(row.started_us).floor_millis(),
                 outcome,
                 reason,
                 message,
@@ -74,7 +85,7 @@ impl RowValidator {
     }
 
     /// The slot of the row's monitor that was under way at `at`, and when it was due.
-    pub(super) fn slot_at(&self, row: &ResultRow, at: i64) -> Option<(i64, i64)> {
+    pub(super) fn slot_at(&self, row: &ResultRow, at: Timestamp) -> Option<(i64, Timestamp)> {
         let (_, assigned) = self.assigned(monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
         let slots = assigned.iter().map(|one| (one, one.slots.first_after(at) - 1));
         let begun = slots.filter(|(one, slot)| *slot >= one.first_slot);
@@ -94,7 +105,7 @@ impl RowValidator {
         let reason = i64::from(missed.reason);
         let range = NewMissed { monitor_id, revision, first_slot, last_slot, reason };
         let (_, due_us) = self.owned(monitor_id, missed.revision, first_slot, first_slot)?;
-        let due_at = self.undated_boot.is_none().then_some(due_us / 1_000);
+        let due_at = self.undated_boot.is_none().then_some(due_us.to_millis());
         Ok(AcceptedRange { range, due_at, report })
     }
 
@@ -102,14 +113,14 @@ impl RowValidator {
     /// confirmations that it was asked for, and only checks that started after the request.
     fn confirmation(
         &self,
-        monitor_id: Uuid,
+        monitor_id: MonitorId,
         row: &ResultRow,
     ) -> Result<Option<ConfirmationMark>, RejectedRow> {
         if row.burst_id.is_empty() {
             unless(row.burst_index == 0, "burst_index", "must be 0 without a burst_id")?;
             return Ok(None);
         }
-        let id = Uuid::from_slice(&row.burst_id).ok();
+        let id = ConfirmationId::from_slice(&row.burst_id).ok();
         let order = id.and_then(|id| self.confirmations.get(&id)).filter(|order| {
             let asked = (order.monitor_id, order.revision.unsigned_abs());
             self.undated_boot.is_none() && asked == (monitor_id, row.revision)
@@ -124,9 +135,9 @@ impl RowValidator {
             "burst_index",
             "must be 1 to the failures ordered",
         )?;
-        let asked_us = order.asked_at.saturating_mul(1_000);
+        let asked_us = order.asked_at.to_micros();
         unless(
-            row.started_us >= asked_us,
+            TimestampMicros::from_micros(row.started_us) >= asked_us,
             "started_us",
             "must not be before the confirmation checks were ordered",
         )?;
@@ -136,7 +147,7 @@ impl RowValidator {
     /// The agent's assignments of a monitor at a revision.
     fn assigned(
         &self,
-        monitor_id: Uuid,
+        monitor_id: MonitorId,
         revision: u64,
     ) -> Result<(i64, &[AssignedSlots]), RejectedRow> {
         let revision = i64::try_from(revision).unwrap_or(-1);
@@ -153,14 +164,14 @@ impl RowValidator {
     /// in the future. Returns its revision, and when the last slot is due, µs.
     fn owned(
         &self,
-        monitor_id: Uuid,
+        monitor_id: MonitorId,
         revision: u64,
         first_slot: i64,
         last_slot: i64,
-    ) -> Result<(i64, i64), RejectedRow> {
+    ) -> Result<(i64, TimestampMicros), RejectedRow> {
         let (revision, assigned) = self.assigned(monitor_id, revision)?;
         if self.undated_boot.is_some() {
-            return Ok((revision, 0));
+            return Ok((revision, TimestampMicros::UNIX_EPOCH));
         }
         let has = |one: &&AssignedSlots| {
             first_slot >= one.first_slot
@@ -172,12 +183,12 @@ impl RowValidator {
         };
         let due = one.slots.due(last_slot);
         unless(due <= self.now.saturating_add(SKEW_MS), "slot", "must not be in the future")?;
-        Ok((revision, due.saturating_mul(1_000)))
+        Ok((revision, due.to_micros()))
     }
 
     /// Whether the agent still had the monitor at `due`, at a later revision than `ended`. An agent
     /// that is out of reach does not learn of an edit, and goes on with the revision that it has.
-    fn is_continued(&self, ended: &AssignedSlots, due: i64) -> bool {
+    fn is_continued(&self, ended: &AssignedSlots, due: Timestamp) -> bool {
         let later = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
         let mut later = self.assigned.range(later).flat_map(|(_, assigned)| assigned);
         later.any(|one| one.last_slot.is_none_or(|last| due < one.slots.due(last + 1)))
@@ -185,13 +196,13 @@ impl RowValidator {
 
     fn check_times(
         &self,
-        monitor_id: Uuid,
+        monitor_id: MonitorId,
         revision: i64,
         row: &ResultRow,
     ) -> Result<(), RejectedRow> {
-        let lasted = row.ended_us.saturating_sub(row.started_us);
+        let lasted = Micros::from_micros(row.ended_us.saturating_sub(row.started_us));
         unless(
-            (0..=LONGEST_CHECK_US).contains(&lasted),
+            (Micros::ZERO..=LONGEST_CHECK_US).contains(&lasted),
             "ended_us",
             "must follow started_us within a day",
         )?;
@@ -199,32 +210,41 @@ impl RowValidator {
             return Ok(());
         }
         let assigned = self.assigned.get(&(monitor_id, revision)).map_or(&[][..], Vec::as_slice);
-        let tolerance = SKEW_MS * 1_000;
+        let tolerance = SKEW_MS.to_micros();
         if row.burst_id.is_empty() {
             let as_due = |one: &AssignedSlots| {
-                one.slots.due(row.slot).saturating_mul(1_000).abs_diff(row.due_us) <= 1_000_000
+                one.slots
+                    .due(row.slot)
+                    .to_micros()
+                    .abs_diff(TimestampMicros::from_micros(row.due_us))
+                    <= Micros::from_secs(1)
             };
             unless(assigned.iter().any(as_due), "due_us", "must be when the slot is due")?;
         } else {
             let newest = |one: &AssignedSlots| {
                 let from = one.slots.due(row.slot).saturating_sub(SKEW_MS);
                 let to = one.slots.due(row.slot.saturating_add(1)).saturating_add(SKEW_MS);
-                (from..=to).contains(&row.started_us.div_euclid(1_000))
+                (from..=to).contains(&TimestampMicros::from_micros(row.started_us).floor_millis())
             };
             unless(assigned.iter().any(newest), "slot", "must be the newest that was due")?;
             unless(row.due_us == row.started_us, "due_us", "must be started_us in a burst")?;
         }
         unless(
-            row.started_us >= row.due_us.saturating_sub(tolerance),
+            TimestampMicros::from_micros(row.started_us)
+                >= TimestampMicros::from_micros(row.due_us).saturating_sub(tolerance),
             "started_us",
             "must not be before due_us",
         )?;
-        let latest = self.now.saturating_mul(1_000).saturating_add(tolerance);
-        unless(row.ended_us <= latest, "ended_us", "must not be in the future")
+        let latest = self.now.to_micros().saturating_add(tolerance);
+        unless(
+            TimestampMicros::from_micros(row.ended_us) <= latest,
+            "ended_us",
+            "must not be in the future",
+        )
     }
 }
 
-fn monitor_id(bytes: &[u8]) -> Result<Uuid, RejectedRow> {
+fn monitor_id(bytes: &[u8]) -> Result<MonitorId, RejectedRow> {
     let refused = |_| RejectedRow { field: "monitor_id", rule: "must be 16 bytes" };
-    Uuid::from_slice(bytes).map_err(refused)
+    MonitorId::from_slice(bytes).map_err(refused)
 }

@@ -1,13 +1,14 @@
 //! Turns the fields of a row into columns, and checks their limits.
 
 use super::{NewResult, RejectedRow};
+use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::limits::{DETAILS_BYTES, MESSAGE_BYTES, SAMPLE_BYTES, SHORT_TEXT_BYTES};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, ResultRow};
 use prost::Message;
 
 /// No check takes longer, µs.
-pub(super) const LONGEST_CHECK_US: i64 = 24 * 3_600 * 1_000_000;
+pub(super) const LONGEST_CHECK_US: Micros = Micros::from_secs(86_400);
 
 pub(super) fn unless(
     holds: bool,
@@ -21,8 +22,8 @@ pub(super) fn unless(
 pub fn seen(row: &ResultRow) -> Result<(Outcome, NewResult), RejectedRow> {
     let (outcome, reason) = judged(row)?;
     let seen = NewResult {
-        started_us: row.started_us,
-        ended_us: row.ended_us,
+        started_us: TimestampMicros::from_micros(row.started_us),
+        ended_us: TimestampMicros::from_micros(row.ended_us),
         outcome: i64::from(row.outcome),
         reason,
         message: text(&row.message, MESSAGE_BYTES, "message")?,
@@ -82,10 +83,10 @@ fn details(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
 
 fn phases(row: &ResultRow) -> Result<NewResult, RejectedRow> {
     let Some(phases) = &row.phases else { return Ok(NewResult::default()) };
-    let phase = |us: Option<u64>| -> Result<Option<i64>, RejectedRow> {
-        let day = LONGEST_CHECK_US.unsigned_abs();
+    let phase = |us: Option<u64>| -> Result<Option<Micros>, RejectedRow> {
+        let day = LONGEST_CHECK_US.as_micros().unsigned_abs();
         unless(us.is_none_or(|us| us <= day), "phases", "must be shorter than a day")?;
-        Ok(us.map(u64::cast_signed))
+        Ok(us.map(u64::cast_signed).map(Micros::from_micros))
     };
     Ok(NewResult {
         resolve_us: phase(phases.resolve_us)?,

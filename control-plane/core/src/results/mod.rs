@@ -10,21 +10,22 @@ mod columns;
 
 use crate::assignment::Slots;
 use crate::correlation::SlotReport;
+use crate::ids::{ConfirmationId, MonitorId};
+use crate::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::MissedReason;
-use uuid::Uuid;
 
 pub use accept::RowValidator;
 pub use boot::Boot;
 pub use columns::seen;
 
 /// How far the clock of an agent may be off, ms.
-pub const SKEW_MS: i64 = 5_000;
+pub const SKEW_MS: TimeDelta = TimeDelta::from_secs(5);
 
 /// Slots of one monitor that an agent was asked to check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AssignedSlots {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     pub slots: Slots,
     pub first_slot: i64,
@@ -35,11 +36,11 @@ pub struct AssignedSlots {
 /// A confirmation that an agent was asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConfirmationOrder {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     /// The agent stops after this many checks without a success.
     pub failures: u32,
-    pub asked_at: i64,
+    pub asked_at: Timestamp,
 }
 
 /// The rule that a row broke.
@@ -64,7 +65,7 @@ pub struct AcceptedRow {
 pub struct AcceptedRange {
     pub range: NewMissed,
     /// When the first slot was due. `None` for slots that cannot be dated.
-    pub due_at: Option<i64>,
+    pub due_at: Option<Timestamp>,
     /// `None` if the slots were checked and only their rows are lost.
     pub report: Option<SlotReport>,
 }
@@ -72,24 +73,24 @@ pub struct AcceptedRange {
 /// The columns of a result.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NewResult {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     pub slot: i64,
     /// Nil for a scheduled check.
-    pub burst_id: Uuid,
+    pub burst_id: ConfirmationId,
     pub burst_index: i64,
-    pub due_us: i64,
-    pub started_us: i64,
-    pub ended_us: i64,
+    pub due_us: TimestampMicros,
+    pub started_us: TimestampMicros,
+    pub ended_us: TimestampMicros,
     /// Wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
     pub message: Option<String>,
-    pub resolve_us: Option<i64>,
-    pub connect_us: Option<i64>,
-    pub tls_us: Option<i64>,
-    pub processing_us: Option<i64>,
-    pub transfer_us: Option<i64>,
+    pub resolve_us: Option<Micros>,
+    pub connect_us: Option<Micros>,
+    pub tls_us: Option<Micros>,
+    pub processing_us: Option<Micros>,
+    pub transfer_us: Option<Micros>,
     pub address: Option<String>,
     pub status: Option<i64>,
     pub certificate_expires_s: Option<i64>,
@@ -102,7 +103,7 @@ pub struct NewResult {
 
 impl NewResult {
     /// In the order of `Phases`.
-    pub fn phases_us(&self) -> [Option<i64>; 5] {
+    pub fn phases_us(&self) -> [Option<Micros>; 5] {
         [self.resolve_us, self.connect_us, self.tls_us, self.processing_us, self.transfer_us]
     }
 }
@@ -110,7 +111,7 @@ impl NewResult {
 /// The columns of a range of slots that were due but not checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewMissed {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     pub first_slot: i64,
     pub last_slot: i64,

@@ -1,9 +1,9 @@
 //! Where a secret manager keeps a value, and which organisation may read it.
 
+use crate::ids::OrganisationId;
 use serde_json::Value;
 use std::fmt;
 use std::str::FromStr;
-use uuid::Uuid;
 
 /// The longest source. An ARN has up to 2,048 bytes.
 const SOURCE_BYTES: usize = 2_304;
@@ -109,7 +109,7 @@ impl SecretSource {
 /// An entry of `[secrets] allow`: `[ORGANISATION=]manager:path`. It allows the path and those below.
 #[derive(Debug, Clone)]
 pub struct Grant {
-    organisation: Option<Uuid>,
+    organisation: Option<OrganisationId>,
     source: SecretSource,
 }
 
@@ -131,7 +131,7 @@ impl FromStr for Grant {
 
 impl Grant {
     /// The path that this grant gives to an organisation, if `source` is at or below it.
-    pub fn covers(&self, organisation: Uuid, source: &SecretSource) -> Option<String> {
+    pub fn covers(&self, organisation: OrganisationId, source: &SecretSource) -> Option<String> {
         let path = self.source.path.replace(ORGANISATION, &organisation.to_string());
         let rest = source.path.strip_prefix(&path)?;
         let is_below = rest.is_empty() || rest.starts_with('/') || path.ends_with(['/', ':']);
@@ -172,7 +172,7 @@ mod tests {
 
     #[test]
     fn grant_covers_only_paths_below_it() {
-        let (own, other) = (Uuid::from_u128(1), Uuid::from_u128(2));
+        let (own, other) = (OrganisationId::from_u128(1), OrganisationId::from_u128(2));
         for (grant, source, expected) in [
             ("vault:secret/data/shop".to_owned(), "Vault:/secret/data/shop/a#b".to_owned(), true),
             ("vault:secret/data/shop".into(), "vault:secret/data/shopping".into(), false),

@@ -2,15 +2,16 @@
 
 use super::steps::Spread;
 use super::{DAY_US, Quarter, Step};
+use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 
-const HALF_HOUR_US: i64 = DAY_US / 48;
+const HALF_HOUR_US: Micros = Micros::from_micros(DAY_US.as_micros() / 48);
 
 /// A chart that checks and quarters of days are added to.
 #[derive(Debug, Clone)]
 pub struct Chart {
-    from_us: i64,
-    step_us: i64,
+    from_us: TimestampMicros,
+    step_us: Micros,
     points: Vec<Tally>,
 }
 
@@ -20,7 +21,7 @@ struct Tally {
     degraded: u32,
     failed: u32,
     /// In µs, because checks and summaries have different steps.
-    totals: Spread<Option<i64>>,
+    totals: Spread<Option<Micros>>,
     phases: [Spread; 5],
 }
 
@@ -40,30 +41,40 @@ pub enum PointState {
 /// A point. Durations are those of successful checks, µs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ChartPoint {
-    pub at_us: i64,
+    pub at_us: TimestampMicros,
     pub state: PointState,
     pub checks: u32,
     pub failed: u32,
-    pub p50: Option<i64>,
-    pub p95: Option<i64>,
-    pub p99: Option<i64>,
+    pub p50: Option<Micros>,
+    pub p95: Option<Micros>,
+    pub p99: Option<Micros>,
     /// Medians, in the order of `Phases`.
-    pub phases: [Option<i64>; 5],
+    pub phases: [Option<Micros>; 5],
 }
 
 impl Chart {
     /// A chart of `points` steps that begins at `from_us`.
-    pub fn new(from_us: i64, step_us: i64, points: usize) -> Self {
-        Self { from_us, step_us: step_us.max(1), points: vec![Tally::default(); points] }
+    pub fn new(from_us: TimestampMicros, step_us: Micros, points: usize) -> Self {
+        Self {
+            from_us,
+            step_us: step_us.max(Micros::MICROSECOND),
+            points: vec![Tally::default(); points],
+        }
     }
 
-    fn at(&mut self, time_us: i64) -> Option<&mut Tally> {
+    fn at(&mut self, time_us: TimestampMicros) -> Option<&mut Tally> {
         let place = (time_us - self.from_us).div_euclid(self.step_us);
         self.points.get_mut(usize::try_from(place).ok()?)
     }
 
     /// Adds a scheduled check. `outcome` is a wire `Outcome`.
-    pub fn add_check(&mut self, due_us: i64, outcome: i64, total: Step, phases: [Step; 5]) {
+    pub fn add_check(
+        &mut self,
+        due_us: TimestampMicros,
+        outcome: i64,
+        total: Step,
+        phases: [Step; 5],
+    ) {
         let Some(point) = self.at(due_us) else { return };
         match i32::try_from(outcome).map(Outcome::try_from) {
             Ok(Ok(Outcome::Ok)) => point.ok += 1,
@@ -80,7 +91,7 @@ impl Chart {
     }
 
     /// Adds a quarter of a day.
-    pub fn add_quarter(&mut self, begins_us: i64, quarter: &Quarter) {
+    pub fn add_quarter(&mut self, begins_us: TimestampMicros, quarter: &Quarter) {
         let Some(point) = self.at(begins_us) else { return };
         point.ok += quarter.ok;
         point.degraded += quarter.degraded;
@@ -93,7 +104,7 @@ impl Chart {
     }
 
     /// Adds only the durations of checks, by half hours.
-    pub fn add_half_hours(&mut self, begins_us: i64, quarter: &Quarter) {
+    pub fn add_half_hours(&mut self, begins_us: TimestampMicros, quarter: &Quarter) {
         let count = (quarter.ok + quarter.degraded).div_ceil(quarter.half_hours.len() as u32);
         for (place, median) in quarter.half_hours.iter().enumerate() {
             if let Some(point) = self.at(begins_us + place as i64 * HALF_HOUR_US) {

@@ -4,10 +4,11 @@ use super::columns::{Column, Unreadable};
 use super::facts::{Fact, Facts};
 use super::{Step, StoredCheck};
 use crate::history::Through;
+use crate::ids::MonitorId;
 use crate::results::NewResult;
+use crate::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
-use uuid::Uuid;
 
 /// For how many checks after a failure the arrival stays exact, because they may end an incident.
 const EXACT_AFTER_FAILURE: usize = 16;
@@ -29,18 +30,18 @@ pub struct Day {
 /// A check of a day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PackedCheck {
-    pub due_us: i64,
+    pub due_us: TimestampMicros,
     pub revision: i64,
     pub burst_index: i64,
     pub slot: i64,
     /// The time from when it was due to its start.
-    pub late_ms: i64,
+    pub late_ms: TimeDelta,
     pub total: Step,
     /// In the order of `Phases`.
     pub phases: [Step; 5],
     pub body_bytes: i64,
     /// The time from when it was due until it was stored.
-    arrived_ms: i64,
+    arrived_ms: TimeDelta,
     /// See [`behind`].
     behind: i64,
     fact: u32,
@@ -57,12 +58,12 @@ pub(super) struct Packed {
 }
 
 impl PackedCheck {
-    fn key(&self) -> (i64, i64, i64) {
+    fn key(&self) -> (TimestampMicros, i64, i64) {
         (self.due_us, self.revision, self.burst_index)
     }
 
-    fn received_at(&self) -> i64 {
-        self.due_us.div_euclid(1_000) + self.arrived_ms
+    fn received_at(&self) -> Timestamp {
+        self.due_us.floor_millis() + self.arrived_ms
     }
 
     /// Its [`duration_us`](crate::latency::duration_us). It is rounded twice, so it is exact to 2 %.
@@ -78,11 +79,11 @@ impl PackedCheck {
 
 /// How far its agent was behind when a check arrived. 0: it did not say. 1: what it said is
 /// deleted. Otherwise 2 + [`AHEAD_MS`] + the milliseconds.
-fn behind(received_at: i64, through: Through) -> i64 {
+fn behind(received_at: Timestamp, through: Through) -> i64 {
     match through {
         Through::Unsaid => 0,
         Through::Forgotten => 1,
-        Through::Said(through) => 2 + (received_at - through + AHEAD_MS).max(0),
+        Through::Said(through) => 2 + ((received_at - through).as_millis() + AHEAD_MS).max(0),
     }
 }
 
@@ -96,11 +97,11 @@ impl Day {
                 revision: row.revision,
                 burst_index: row.burst_index,
                 slot: row.slot,
-                late_ms: (row.started_us - row.due_us).div_euclid(1_000),
+                late_ms: (row.started_us - row.due_us).floor_millis(),
                 total: Step::of(Some(row.ended_us - row.started_us)),
                 phases: row.phases_us().map(Step::of),
                 body_bytes: row.body_bytes,
-                arrived_ms: received_at - row.due_us.div_euclid(1_000),
+                arrived_ms: received_at - row.due_us.floor_millis(),
                 behind: behind(received_at, through),
                 fact: self.facts.place(Fact::of(agent_id, row)),
             });
@@ -145,9 +146,9 @@ impl Day {
     }
 
     /// A check of this day with all its columns.
-    pub fn stored(&self, check: &PackedCheck, monitor_id: Uuid) -> StoredCheck {
+    pub fn stored(&self, check: &PackedCheck, monitor_id: MonitorId) -> StoredCheck {
         let fact = self.facts.get(check.fact);
-        let started_us = check.due_us + check.late_ms * 1_000;
+        let started_us = check.due_us + check.late_ms.to_micros();
         let [resolve_us, connect_us, tls_us, processing_us, transfer_us] =
             check.phases.map(Step::us);
         let received_at = check.received_at();
@@ -157,7 +158,9 @@ impl Day {
             through: match check.behind {
                 0 => Through::Unsaid,
                 1 => Through::Forgotten,
-                behind => Through::Said(received_at - (behind - 2 - AHEAD_MS)),
+                behind => {
+                    Through::Said(received_at - TimeDelta::from_millis(behind - 2 - AHEAD_MS))
+                }
             },
             row: NewResult {
                 monitor_id,
@@ -166,7 +169,7 @@ impl Day {
                 burst_index: check.burst_index,
                 due_us: check.due_us,
                 started_us,
-                ended_us: started_us + check.total.us().unwrap_or(0),
+                ended_us: started_us + check.total.us().unwrap_or(Micros::ZERO),
                 resolve_us,
                 connect_us,
                 tls_us,
@@ -224,8 +227,8 @@ impl Day {
 
 /// A check as a row of numbers. [`check`] and `timings.rs` read them.
 fn numbers(check: &PackedCheck, is_exact: bool, fact: i64) -> [i64; COLUMNS] {
-    let arrived = check.arrived_ms.div_euclid(ARRIVAL_MS);
-    let mut arrived_rest = check.arrived_ms.rem_euclid(ARRIVAL_MS);
+    let arrived = check.arrived_ms.as_millis().div_euclid(ARRIVAL_MS);
+    let mut arrived_rest = check.arrived_ms.as_millis().rem_euclid(ARRIVAL_MS);
     let (mut behind, mut behind_rest) = match check.behind {
         word @ ..2 => (word, 0),
         ms => (2 + (ms - 2) / BEHIND_MS, (ms - 2) % BEHIND_MS),
@@ -240,11 +243,11 @@ fn numbers(check: &PackedCheck, is_exact: bool, fact: i64) -> [i64; COLUMNS] {
     let [resolve, connect, tls, processing, transfer] =
         check.phases.map(|phase| i64::from(phase.0));
     [
-        check.due_us,
+        check.due_us.as_micros(),
         check.revision,
         check.burst_index,
         check.slot,
-        check.late_ms,
+        check.late_ms.as_millis(),
         total,
         resolve,
         connect,
@@ -282,15 +285,15 @@ fn check(numbers: [i64; COLUMNS]) -> PackedCheck {
     ] = numbers;
     let step = |number: i64| Step(u16::try_from(number).unwrap_or(0));
     let mut check = PackedCheck {
-        due_us,
+        due_us: TimestampMicros::from_micros(due_us),
         revision,
         burst_index,
         slot,
-        late_ms,
+        late_ms: TimeDelta::from_millis(late_ms),
         total: Step::NONE,
         phases: [resolve, connect, tls, processing, transfer].map(step),
         body_bytes,
-        arrived_ms: arrived * ARRIVAL_MS + arrived_rest,
+        arrived_ms: TimeDelta::from_millis(arrived * ARRIVAL_MS + arrived_rest),
         behind: if behind < 2 { behind } else { 2 + (behind - 2) * BEHIND_MS + behind_rest },
         fact: u32::try_from(fact).unwrap_or(u32::MAX),
     };

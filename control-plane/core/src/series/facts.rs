@@ -1,6 +1,7 @@
 //! Data that many checks of a day share, stored once.
 
 use super::columns::Unreadable;
+use crate::ids::ConfirmationId;
 use crate::results::NewResult;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
@@ -9,7 +10,6 @@ use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
-use uuid::Uuid;
 
 /// The size limit of a day's facts when they are unpacked. A check has at most 18 KB of them.
 const BYTES: u64 = 256 * 1024 * 1024;
@@ -72,7 +72,7 @@ impl Fact {
             sample: self.sample.clone(),
             redirects: self.redirects,
             details: self.details.clone(),
-            burst_id: Uuid::from_slice(&self.burst_id).unwrap_or_default(),
+            burst_id: ConfirmationId::from_slice(&self.burst_id).unwrap_or_default(),
             ..NewResult::default()
         }
     }

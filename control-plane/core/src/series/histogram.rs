@@ -2,6 +2,7 @@
 
 use super::{Quarter, Step, Summary, Unreadable, packed_timings};
 use crate::latency::Timing;
+use crate::time::{Micros, Timestamp};
 use crate::uptime::overlap;
 use std::ops::Range;
 
@@ -39,7 +40,7 @@ impl Histogram {
     }
 
     /// The duration that this `share` of the successful checks does not exceed, µs.
-    pub fn quantile(&self, share: f64) -> Option<i64> {
+    pub fn quantile(&self, share: f64) -> Option<Micros> {
         let (wanted, mut seen) = ((self.successes() as f64 * share).ceil() as u64, 0);
         let step = self.successes.iter().position(|count| {
             seen += count;
@@ -60,12 +61,12 @@ impl Histogram {
 /// Collects the packed checks of a series within a range (ms).
 #[derive(Debug)]
 pub struct PackedRange {
-    range: Range<i64>,
+    range: Range<Timestamp>,
     pub checks: Histogram,
 }
 
 impl PackedRange {
-    pub fn new(range: Range<i64>) -> Self {
+    pub fn new(range: Range<Timestamp>) -> Self {
         Self { range, checks: Histogram::default() }
     }
 
@@ -78,13 +79,15 @@ impl PackedRange {
         segment: Option<&[u8]>,
     ) -> Result<(), Unreadable> {
         for (place, quarter) in Summary::unpack(summary)?.quarters.iter().enumerate() {
-            let [start, end] = [place, place + 1].map(|it| Summary::begins_us(day, it) / 1_000);
+            let [start, end] = [place, place + 1].map(|it| Summary::begins_us(day, it).to_millis());
             let part = overlap(&(start..end), &self.range);
             match segment.filter(|_| !part.is_empty() && part != (start..end)) {
                 Some(body) => {
                     packed_timings(body, &part)?.iter().for_each(|it| self.checks.add_check(it))
                 }
-                None if part.contains(&start.midpoint(end)) => self.checks.add_quarter(quarter),
+                None if part.contains(&(start + (end - start) / 2)) => {
+                    self.checks.add_quarter(quarter)
+                }
                 None => {}
             }
         }

@@ -2,13 +2,14 @@
 
 use super::StoredCheck;
 use crate::correlation::RegionState;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::wire::Outcome;
 
 /// A time in which every check had the same state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaneSpan {
-    pub from: i64,
-    pub to: i64,
+    pub from: Timestamp,
+    pub to: Timestamp,
     pub state: RegionState,
     pub reason: Option<String>,
     pub message: Option<String>,
@@ -16,11 +17,15 @@ pub struct LaneSpan {
 
 /// The spans of `checks`, which are in order, between two times (ms). After `gap_ms` without a
 /// check, the state is unknown.
-pub fn lane(checks: Vec<StoredCheck>, gap_ms: i64, (from, to): (i64, i64)) -> Vec<LaneSpan> {
+pub fn lane(
+    checks: Vec<StoredCheck>,
+    gap_ms: TimeDelta,
+    (from, to): (Timestamp, Timestamp),
+) -> Vec<LaneSpan> {
     let mut spans: Vec<LaneSpan> = Vec::new();
     let mut seen_at = from;
     for check in checks {
-        let at = check.row.started_us.div_euclid(1_000).clamp(from, to);
+        let at = check.row.started_us.floor_millis().clamp(from, to);
         if at - seen_at > gap_ms {
             let silent_from = if spans.is_empty() { from } else { seen_at + gap_ms };
             add(&mut spans, unknown(silent_from));
@@ -47,7 +52,7 @@ pub fn lane(checks: Vec<StoredCheck>, gap_ms: i64, (from, to): (i64, i64)) -> Ve
     spans
 }
 
-fn unknown(from: i64) -> LaneSpan {
+fn unknown(from: Timestamp) -> LaneSpan {
     LaneSpan { from, to: from, state: RegionState::Unknown, reason: None, message: None }
 }
 

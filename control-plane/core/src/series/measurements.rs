@@ -1,6 +1,7 @@
 //! The means of a region's measurements, in steps of time.
 
 use crate::results::NewResult;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Measurements;
 use hyperverge_protocol::wire;
 use prost::Message;
@@ -12,20 +13,20 @@ const NAMES: usize = 64;
 /// By name: the mean and the count of each step.
 #[derive(Debug)]
 pub struct MeasurementChart {
-    from_ms: i64,
-    step_ms: i64,
+    from_ms: Timestamp,
+    step_ms: TimeDelta,
     points: usize,
     steps: BTreeMap<String, Vec<(f64, u32)>>,
 }
 
 impl MeasurementChart {
-    pub fn new(from_ms: i64, step_ms: i64, points: usize) -> Self {
+    pub fn new(from_ms: Timestamp, step_ms: TimeDelta, points: usize) -> Self {
         Self { from_ms, step_ms, points, steps: BTreeMap::new() }
     }
 
     /// Adds the numbers of a check, if it was due within the chart.
     pub fn add(&mut self, check: &NewResult) {
-        let place = (check.due_us / 1_000 - self.from_ms).div_euclid(self.step_ms);
+        let place = (check.due_us.to_millis() - self.from_ms).div_euclid(self.step_ms);
         let place = usize::try_from(place).ok().filter(|place| *place < self.points);
         let details = check.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
         let Some((place, details)) = place.zip(details) else { return };

@@ -20,6 +20,7 @@ mod timings;
 
 use crate::history::Through;
 use crate::results::NewResult;
+use crate::time::{Micros, Timestamp, TimestampMicros};
 
 pub use change::greatest_change;
 pub use chart::{Chart, ChartPoint, PointState};
@@ -33,14 +34,14 @@ pub use summary::{QUARTERS, Quarter, Summary};
 pub use timings::packed_timings;
 
 /// Length of a UTC day, µs.
-pub const DAY_US: i64 = 86_400_000_000;
+pub const DAY_US: Micros = Micros::from_secs(86_400);
 
 /// A stored check with where it came from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredCheck {
     pub agent_id: String,
     /// When it was stored, ms.
-    pub received_at: i64,
+    pub received_at: Timestamp,
     /// How far its agent had reported with the same batch.
     pub through: Through,
     /// Its `burst_index` is below 0 if the check has no date.
@@ -49,7 +50,7 @@ pub struct StoredCheck {
 
 impl StoredCheck {
     /// The order within a series. A key is stored once.
-    pub fn key(&self) -> (i64, i64, i64) {
+    pub fn key(&self) -> (TimestampMicros, i64, i64) {
         (self.row.due_us, self.row.revision, self.row.burst_index)
     }
 
@@ -61,6 +62,6 @@ impl StoredCheck {
 }
 
 /// The UTC day of a time in µs, counted from the Unix epoch.
-pub fn day_of(due_us: i64) -> i64 {
+pub fn day_of(due_us: TimestampMicros) -> i64 {
     due_us.div_euclid(DAY_US)
 }

@@ -1,5 +1,6 @@
 //! Durations in steps of 2 %, so that a stored one is off by at most 1 %.
 
+use crate::time::Micros;
 use std::sync::LazyLock;
 
 /// The factor from one step to the next.
@@ -20,27 +21,27 @@ impl Step {
     pub const NONE: Self = Self(0);
 
     /// The step nearest to a duration in µs.
-    pub fn of(us: Option<i64>) -> Self {
+    pub fn of(us: Option<Micros>) -> Self {
         match us {
             None => Self::NONE,
-            Some(us) if us <= 0 => Self(1),
+            Some(us) if us <= Micros::ZERO => Self(1),
             Some(us) => {
-                let step = ((us as f64).ln() / GROWTH.ln()).round() as u16;
+                let step = ((us.as_micros() as f64).ln() / GROWTH.ln()).round() as u16;
                 Self(step.saturating_add(2).min(STEPS - 1))
             }
         }
     }
 
     /// The duration in µs.
-    pub fn us(self) -> Option<i64> {
-        (self.0 > 0).then(|| MICROSECONDS[usize::from(self.0.min(STEPS - 1))])
+    pub fn us(self) -> Option<Micros> {
+        (self.0 > 0).then(|| Micros::from_micros(MICROSECONDS[usize::from(self.0.min(STEPS - 1))]))
     }
 
     /// The duration in µs of a step that stands for itself and the step below.
-    pub(super) fn pair_us(self) -> Option<i64> {
-        let below = Self(self.0.saturating_sub(1)).us().unwrap_or(0);
+    pub(super) fn pair_us(self) -> Option<Micros> {
+        let below = Self(self.0.saturating_sub(1)).us().unwrap_or(Micros::ZERO);
         // Slightly below the middle, the relative errors to both sides are equal.
-        self.us().map(|us| below + ((us - below) * 49 + 50) / 100)
+        self.us().map(|us| below + ((us - below) * 49 + Micros::from_micros(50)) / 100)
     }
 }
 
@@ -77,26 +78,34 @@ impl<T: Copy + Default + Ord> Spread<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::units::us;
     use proptest::prelude::*;
 
     #[test]
     fn none_and_zero_are_kept_apart() {
         assert_eq!(Step::of(None).us(), None);
-        assert_eq!(Step::of(Some(0)).us(), Some(0));
-        assert_eq!(Step::of(Some(1)).us(), Some(1));
+        assert_eq!(Step::of(Some(us(0))).us(), Some(us(0)));
+        assert_eq!(Step::of(Some(us(1))).us(), Some(us(1)));
     }
 
     proptest! {
         #[test]
         fn summarised_duration_is_off_by_two_percent(us in 1_000i64..=86_400_000_000) {
-            let back = Step(Step::of(Some(us)).0 | 1).pair_us().expect("a duration");
-            prop_assert!((back - us).abs() as f64 <= 1.5 + us as f64 * 0.0199, "{us} became {back}");
+            let back =
+                Step(Step::of(Some(Micros::from_micros(us))).0 | 1).pair_us().expect("a duration");
+            prop_assert!(
+                (back.as_micros() - us).abs() as f64 <= 1.5 + us as f64 * 0.0199,
+                "{us} became {back}"
+            );
         }
 
         #[test]
         fn a_duration_is_off_by_at_most_one_percent(us in 1i64..=86_400_000_000) {
-            let back = Step::of(Some(us)).us().expect("a duration");
-            prop_assert!((back - us).abs() as f64 <= 0.5 + us as f64 * 0.0101, "{us} became {back}");
+            let back = Step::of(Some(Micros::from_micros(us))).us().expect("a duration");
+            prop_assert!(
+                (back.as_micros() - us).abs() as f64 <= 0.5 + us as f64 * 0.0101,
+                "{us} became {back}"
+            );
         }
     }
 }

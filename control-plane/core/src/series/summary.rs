@@ -3,12 +3,13 @@
 use super::columns::Unreadable;
 use super::steps::Spread;
 use super::{DAY_US, Day, Step};
+use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
 
 /// Parts of a day.
 pub const QUARTERS: usize = 4;
-const QUARTER_US: i64 = DAY_US / QUARTERS as i64;
+const QUARTER_US: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS as i64);
 /// Parts of a quarter with a median of their own.
 const HALF_HOURS: usize = 12;
 
@@ -93,8 +94,8 @@ impl Summary {
     }
 
     /// When a quarter of this day begins, µs.
-    pub fn begins_us(day: i64, quarter: usize) -> i64 {
-        day * DAY_US + quarter as i64 * QUARTER_US
+    pub fn begins_us(day: i64, quarter: usize) -> TimestampMicros {
+        TimestampMicros::UNIX_EPOCH + day * DAY_US + quarter as i64 * QUARTER_US
     }
 
     /// The bytes to store.

@@ -4,15 +4,16 @@
 //! the same times share a post.
 
 use super::{Post, PostKind, PostState, StatusPage, TITLE_CHARS, UPDATES, Update};
+use crate::ids::StatusPostId;
 use crate::notification::Labels;
 use crate::notification::suppression::Suppression;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// How long before its start an occurrence is announced at the earliest, ms.
-pub const AHEAD_MS: i64 = 7 * 86_400_000;
+pub const AHEAD_MS: TimeDelta = TimeDelta::from_days(7);
 /// Occurrences that a page announces at once.
 const ANNOUNCED: usize = 10;
 const TITLE: &str = "Planned maintenance";
@@ -38,13 +39,13 @@ words!(
 #[derive(Debug, Clone)]
 pub struct Window {
     pub suppression: Suppression,
-    pub times: Vec<Range<i64>>,
+    pub times: Vec<Range<Timestamp>>,
 }
 
 /// An occurrence as visitors see it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Occurrence {
-    pub time: Range<i64>,
+    pub time: Range<Timestamp>,
     pub title: String,
     pub parts: Vec<String>,
 }
@@ -56,11 +57,11 @@ pub enum Step {
     /// Its title or its parts have changed. Subscribers are not notified.
     Revise(Occurrence),
     /// The work that was announced for these times has other times. It keeps its post.
-    Move(Range<i64>, Occurrence),
+    Move(Range<Timestamp>, Occurrence),
     /// No window has it any more.
-    Withdraw(Range<i64>),
+    Withdraw(Range<Timestamp>),
     /// Its time has passed.
-    Forget(Range<i64>),
+    Forget(Range<Timestamp>),
 }
 
 /// `monitors` has the labels of the page's monitors, by name.
@@ -69,7 +70,7 @@ pub fn steps(
     monitors: &BTreeMap<String, Labels>,
     windows: &[Window],
     announced: &[Occurrence],
-    now: i64,
+    now: Timestamp,
 ) -> Vec<Step> {
     let mut coming = occurrences(page, monitors, windows);
     let (mut steps, mut gone) = (Vec::new(), Vec::new());
@@ -103,7 +104,7 @@ fn occurrences(
     page: &StatusPage,
     monitors: &BTreeMap<String, Labels>,
     windows: &[Window],
-) -> BTreeMap<(i64, i64), (Occurrence, bool)> {
+) -> BTreeMap<(Timestamp, Timestamp), (Occurrence, bool)> {
     let mut all = BTreeMap::new();
     for Window { suppression, times } in windows {
         let covers = |name: &String| {
@@ -128,7 +129,7 @@ fn occurrences(
 
 impl Occurrence {
     /// Whether visitors see it as the same work. Work that has begun cannot move to the future.
-    fn can_replace(&self, old: &Self, now: i64) -> bool {
+    fn can_replace(&self, old: &Self, now: Timestamp) -> bool {
         let is_related = self.title == old.title
             || (self.time.start < old.time.end && old.time.start < self.time.end);
         is_related
@@ -137,7 +138,7 @@ impl Occurrence {
     }
 
     /// Gives the post these times. Returns the time of the update that says so, if they differ.
-    pub fn reschedule(&self, post: &mut Post, now: i64) -> Option<i64> {
+    pub fn reschedule(&self, post: &mut Post, now: Timestamp) -> Option<Timestamp> {
         (post.title, post.parts) = (self.title.clone(), self.parts.clone());
         let has_begun = post.starts_at <= now && self.time.start <= now;
         let times = (if has_begun { post.starts_at } else { self.time.start }, Some(self.time.end));
@@ -154,7 +155,7 @@ impl Occurrence {
         Some(at)
     }
 
-    pub fn post(&self, id: Uuid, now: i64) -> Post {
+    pub fn post(&self, id: StatusPostId, now: Timestamp) -> Post {
         let text = "This is regular maintenance. Expect interruptions while it lasts.".to_owned();
         Post {
             id,
@@ -170,7 +171,7 @@ impl Occurrence {
 }
 
 /// The update that ends the post of a withdrawn occurrence. `None` if it has ended.
-pub fn withdrawal(post: &Post, now: i64) -> Option<Update> {
+pub fn withdrawal(post: &Post, now: Timestamp) -> Option<Update> {
     let cancelled = !post.is_under_way(now);
     let text = if cancelled { "This work will not take place." } else { "This work has ended." };
     let at = next_update_at(post, now);
@@ -179,6 +180,6 @@ pub fn withdrawal(post: &Post, now: i64) -> Option<Update> {
 }
 
 /// Its time identifies an update in the queue of subscribers.
-fn next_update_at(post: &Post, now: i64) -> i64 {
-    now.max(post.updates.last().map_or(now, |last| last.at + 1))
+fn next_update_at(post: &Post, now: Timestamp) -> Timestamp {
+    now.max(post.updates.last().map_or(now, |last| last.at + TimeDelta::MILLISECOND))
 }

@@ -1,6 +1,7 @@
 //! The password of a page, and what a request does with it.
 
 use crate::secrets::MARKER;
+use crate::time::Timestamp;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +11,7 @@ pub struct PagePassword {
     /// In the PHC format. Its salt makes it differ for each page and each change.
     pub hash: String,
     /// ms.
-    pub set_at: i64,
+    pub set_at: Timestamp,
 }
 
 /// What a request wants.

@@ -3,13 +3,13 @@
 //! A subscriber that hangs keeps its place until the timeout. So busy pages get only some of the
 //! places, and the rest stays free for the first attempt of another page or organisation.
 
-use uuid::Uuid;
+use crate::ids::{OrganisationId, StatusPageId};
 
 /// A status page, with its organisation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PageKey {
-    pub organisation_id: Uuid,
-    pub page_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub page_id: StatusPageId,
 }
 
 /// Limits of concurrent attempts.
@@ -48,7 +48,10 @@ mod tests {
     const PLACES: Places = Places { page: 8, organisation: 32, total: 64 };
 
     fn page(organisation: u128, page: u128) -> PageKey {
-        PageKey { organisation_id: Uuid::from_u128(organisation), page_id: Uuid::from_u128(page) }
+        PageKey {
+            organisation_id: OrganisationId::from_u128(organisation),
+            page_id: StatusPageId::from_u128(page),
+        }
     }
 
     /// The attempts under way when every subscriber of these pages hangs.

@@ -1,10 +1,11 @@
 //! What people write on a page: about an incident, or about planned work.
 
 use super::check_line;
+use crate::ids::StatusPostId;
+use crate::time::Timestamp;
 use crate::words::words;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 /// Updates of a post.
 pub const UPDATES: usize = 200;
@@ -14,14 +15,14 @@ pub const UPDATE_CHARS: usize = 4_000;
 /// A post.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Post {
-    pub id: Uuid,
+    pub id: StatusPostId,
     pub kind: PostKind,
     pub title: String,
     /// Names of the parts that it is about.
     pub parts: Vec<String>,
-    pub starts_at: i64,
+    pub starts_at: Timestamp,
     /// Planned work has an end from the start. An incident has one when it is over.
-    pub ends_at: Option<i64>,
+    pub ends_at: Option<Timestamp>,
     /// In order.
     pub updates: Vec<Update>,
     /// It announces an occurrence of a repeating maintenance window.
@@ -45,7 +46,7 @@ words!(
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Update {
     /// ms.
-    pub at: i64,
+    pub at: Timestamp,
     pub state: PostState,
     pub text: String,
     /// With `over`: the work does not take place. It is no state, because older clients know all states.
@@ -111,26 +112,26 @@ impl Post {
     }
 
     /// When it began, ms. Work can begin earlier than planned.
-    pub fn began_at(&self) -> i64 {
+    pub fn began_at(&self) -> Timestamp {
         let early = self.updates.iter().filter(|update| update.state == PostState::UnderWay);
-        early.map(|update| update.at).fold(self.starts_at, i64::min)
+        early.map(|update| update.at).fold(self.starts_at, Timestamp::min)
     }
 
     /// When it was over, ms.
-    pub fn over_at(&self, now: i64) -> Option<i64> {
+    pub fn over_at(&self, now: Timestamp) -> Option<Timestamp> {
         let said = self.updates.iter().find(|update| update.state == PostState::Over);
         let planned = self.ends_at.filter(|at| self.kind == PostKind::Maintenance && *at <= now);
         said.map(|update| update.at).into_iter().chain(planned).min()
     }
 
     /// Whether the incident or the work is under way at `now`.
-    pub fn is_under_way(&self, now: i64) -> bool {
+    pub fn is_under_way(&self, now: Timestamp) -> bool {
         let is_early = self.updates.iter().any(|update| update.state == PostState::UnderWay);
         self.over_at(now).is_none() && (self.starts_at <= now || is_early)
     }
 
     /// When somebody changed it last, ms.
-    pub fn changed_at(&self) -> i64 {
+    pub fn changed_at(&self) -> Timestamp {
         self.updates.last().map_or(self.starts_at, |update| update.at)
     }
 

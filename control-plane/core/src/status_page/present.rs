@@ -3,17 +3,18 @@
 use super::PartState;
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::Incident;
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorPast, State};
 
 /// How long an outage must last to disrupt its part, ms.
-const DISRUPTED_MS: i64 = 120_000;
+const DISRUPTED_MS: TimeDelta = TimeDelta::from_mins(2);
 
 /// A monitor, with what the page needs of it.
 #[derive(Debug, Clone)]
 pub struct MonitorFacts {
     pub verdict: Verdict,
     /// Since when, ms.
-    pub since: i64,
+    pub since: Timestamp,
     pub is_paused: bool,
     /// Only its past counts.
     pub is_deleted: bool,
@@ -25,7 +26,7 @@ pub struct MonitorFacts {
 }
 
 /// `has_lost`: the part names a monitor that does not exist.
-pub(super) fn part_state(monitors: &[&MonitorFacts], has_lost: bool, now: i64) -> PartState {
+pub(super) fn part_state(monitors: &[&MonitorFacts], has_lost: bool, now: Timestamp) -> PartState {
     let states = Vec::from_iter(monitors.iter().map(|monitor| monitor.state(now)));
     match states.iter().max() {
         Some(State::Down) => PartState::Disrupted,
@@ -40,7 +41,7 @@ pub(super) fn part_state(monitors: &[&MonitorFacts], has_lost: bool, now: i64) -
 
 impl MonitorFacts {
     /// `Degraded`: a share of its checks, addresses or regions fails. Other warnings are not for visitors.
-    fn state(&self, now: i64) -> State {
+    fn state(&self, now: Timestamp) -> State {
         if self.is_paused {
             return State::Unchecked;
         }
@@ -67,15 +68,15 @@ impl MonitorFacts {
     }
 
     /// A young outage keeps the state from before its incident, unless it outlasts maintenance.
-    fn outage_state(&self, now: i64) -> State {
+    fn outage_state(&self, now: Timestamp) -> State {
         let outages = self.incidents.iter().filter(|it| it.verdict == Verdict::Down);
-        let start = outages.map(|it| it.started_at).fold(self.since, i64::min);
-        let recorded = self.past.record.outages(start - 1..start).next();
+        let start = outages.map(|it| it.started_at).fold(self.since, Timestamp::min);
+        let recorded = self.past.record.outages(start - TimeDelta::MILLISECOND..start).next();
         let start = recorded.map_or(start, |outage| outage.start);
         if self.past.maintenance.iter().any(|window| (start..=now).contains(&window.end)) {
             return State::Down;
         }
-        match self.past.record.at(start - 1) {
+        match self.past.record.at(start - TimeDelta::MILLISECOND) {
             before if before < State::Unresolved && now - start < DISRUPTED_MS => before,
             _ => State::Down,
         }

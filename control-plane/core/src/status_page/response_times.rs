@@ -1,6 +1,7 @@
 //! The response times that a page shows. Regions appear only by the labels that the owner gives.
 
 use super::check_line;
+use crate::time::Micros;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -33,13 +34,13 @@ pub type ResponseTimes = BTreeMap<String, Vec<RegionTimes>>;
 pub struct RegionTimes {
     pub label: String,
     /// The median duration of the successful checks in each half hour, µs.
-    pub half_hours: Vec<Option<i64>>,
+    pub half_hours: Vec<Option<Micros>>,
 }
 
 impl RegionTimes {
     /// The median of the half hours, µs.
-    pub fn median(&self) -> Option<i64> {
-        let mut known: Vec<i64> = self.half_hours.iter().flatten().copied().collect();
+    pub fn median(&self) -> Option<Micros> {
+        let mut known: Vec<Micros> = self.half_hours.iter().flatten().copied().collect();
         known.sort_unstable();
         known.get(known.len() / 2).copied()
     }

@@ -2,6 +2,7 @@
 
 use super::present::part_state;
 use super::{MonitorFacts, PartWord, Post, PostKind, StatusPage};
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{ManualCorrection, MonitorPast, TimeSpent, Timeline};
 use crate::words::words;
 use std::collections::BTreeMap;
@@ -9,7 +10,7 @@ use std::ops::Range;
 
 /// Days that a page shows, today included.
 pub const DAYS: i64 = 90;
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// The state of a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +48,7 @@ impl PartState {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Day {
     /// Its beginning, ms.
-    pub begins_at: i64,
+    pub begins_at: Timestamp,
     /// There is no data.
     pub is_unknown: bool,
     pub down: f64,
@@ -81,7 +82,7 @@ pub struct Standing {
     /// The newest first.
     pub past: Vec<Post>,
     /// ms.
-    pub at: i64,
+    pub at: Timestamp,
 }
 
 impl Standing {
@@ -96,8 +97,8 @@ impl Standing {
         posts.filter_map(move |post| {
             let start = post.began_at();
             let end = Some(post.over_at(self.at).unwrap_or(self.at)).filter(|end| *end >= start)?;
-            let day = |at: i64| (at - first).div_euclid(DAY_MS);
-            Some((post, day(start)..day((end - 1).max(start)) + 1))
+            let day = |at: Timestamp| (at - first).div_euclid(DAY_MS);
+            Some((post, day(start)..day((end - TimeDelta::MILLISECOND).max(start)) + 1))
         })
     }
 }
@@ -107,7 +108,7 @@ pub fn standing(
     page: &StatusPage,
     monitors: &BTreeMap<String, MonitorFacts>,
     posts: Vec<Post>,
-    now: i64,
+    now: Timestamp,
 ) -> Standing {
     let (under_way, others): (Vec<_>, Vec<_>) =
         posts.into_iter().partition(|post| post.is_under_way(now));
@@ -138,7 +139,7 @@ pub fn standing(
                 Timeline::worst(&Vec::from_iter(all.iter().map(|it| timeline(&it.past))))
             });
         let time = |range| corrected.spent(range);
-        let first = (now.div_euclid(DAY_MS) + 1 - DAYS) * DAY_MS;
+        let first = now.floor(DAY_MS) - (DAYS - 1) * DAY_MS;
         let days = (0..DAYS).map(|day| first + day * DAY_MS);
         PartStanding {
             name: part.name.clone(),
@@ -166,18 +167,24 @@ pub fn standing(
 }
 
 /// The corrections of these monitors that end after `since`, each once and in order.
-fn corrections(monitors: &[&MonitorFacts], since: i64) -> Vec<ManualCorrection> {
+fn corrections(monitors: &[&MonitorFacts], since: Timestamp) -> Vec<ManualCorrection> {
     let all = monitors.iter().flat_map(|it| &it.past.corrections).filter(|it| it.time.end > since);
     let sorted: BTreeMap<_, _> = all.map(|it| ((it.time.start, it.id), it)).collect();
     sorted.into_values().cloned().collect()
 }
 
-fn day(begins_at: i64, time: TimeSpent) -> Day {
+fn day(begins_at: Timestamp, time: TimeSpent) -> Day {
     let known = time.known();
-    let share = |part: i64| if known > 0 { part as f64 / known as f64 } else { 0.0 };
+    let share = |part: TimeDelta| {
+        if known > TimeDelta::ZERO {
+            part.as_millis() as f64 / known.as_millis() as f64
+        } else {
+            0.0
+        }
+    };
     Day {
         begins_at,
-        is_unknown: known + time.maintenance == 0,
+        is_unknown: known + time.maintenance == TimeDelta::ZERO,
         down: share(time.down),
         degraded: share(time.degraded),
     }
@@ -226,12 +233,13 @@ mod tests {
     use super::super::{Group, Part, PostState, Update};
     use super::*;
     use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict, evaluate};
+    use crate::ids::StatusPostId;
+    use crate::time::units::{ms, ts};
     use hyperverge_protocol::monitor::Quorum;
-    use uuid::Uuid;
 
-    const NOW: i64 = 1_800_000_000_000;
+    const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 
-    fn facts(verdict: Verdict, since: i64) -> MonitorFacts {
+    fn facts(verdict: Verdict, since: Timestamp) -> MonitorFacts {
         let changes = [(since.min(NOW - 10 * DAY_MS), Some(Verdict::Up)), (since, Some(verdict))];
         MonitorFacts {
             verdict,
@@ -282,13 +290,18 @@ mod tests {
 
     fn post(kind: PostKind, parts: &[&str], state: PostState) -> Post {
         Post {
-            id: Uuid::nil(),
+            id: StatusPostId::nil(),
             kind,
             title: "Payments fail".into(),
             parts: parts.iter().map(|part| (*part).to_owned()).collect(),
-            starts_at: NOW - 60_000,
-            ends_at: (kind == PostKind::Maintenance).then_some(NOW + 60_000),
-            updates: vec![Update { at: NOW - 50_000, state, text: "x".into(), cancelled: false }],
+            starts_at: NOW - ms(60_000),
+            ends_at: (kind == PostKind::Maintenance).then_some(NOW + ms(60_000)),
+            updates: vec![Update {
+                at: NOW - ms(50_000),
+                state,
+                text: "x".into(),
+                cancelled: false,
+            }],
             from_window: false,
         }
     }
@@ -297,11 +310,14 @@ mod tests {
     fn a_part_is_disrupted_when_a_monitor_is_down_for_two_minutes() {
         let page = page(PartWord::Automatic);
         for (since, headline) in
-            [(NOW - 119_999, "Everything is up"), (NOW - 120_000, "Shop is disrupted")]
+            [(NOW - ms(119_999), "Everything is up"), (NOW - ms(120_000), "Shop is disrupted")]
         {
             assert_eq!(now(&page, facts(Verdict::Down, since), Vec::new()).headline, headline);
         }
-        assert_eq!(now(&page, facts(Verdict::Unknown, 0), Vec::new()).headline, "Everything is up");
+        assert_eq!(
+            now(&page, facts(Verdict::Unknown, ts(0)), Vec::new()).headline,
+            "Everything is up"
+        );
     }
 
     #[test]
@@ -354,8 +370,9 @@ mod tests {
 
     #[test]
     fn young_outage_that_outlasts_maintenance_disrupts_at_once() {
-        for (end, state) in [(NOW - 1, PartState::Disrupted), (NOW - 40_000, PartState::Up)] {
-            let mut down = facts(Verdict::Down, NOW - 35_000);
+        for (end, state) in [(NOW - ms(1), PartState::Disrupted), (NOW - ms(40_000), PartState::Up)]
+        {
+            let mut down = facts(Verdict::Down, NOW - ms(35_000));
             down.past.maintenance.push(NOW - DAY_MS..end);
             assert_eq!(part_state(&[&down], false, NOW), state);
         }

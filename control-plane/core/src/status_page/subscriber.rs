@@ -2,6 +2,7 @@
 
 use super::{Post, PostKind, StatusPage, Update, markdown};
 use crate::notification::{Fact, Message, check_webhook_url, is_address};
+use crate::time::Timestamp;
 use crate::time_text::utc;
 use crate::words::words;
 
@@ -31,12 +32,12 @@ impl SubscriberKind {
 }
 
 /// The update that was made at `said_at`, or the newest.
-pub fn reported_update(post: &Post, said_at: i64) -> Option<&Update> {
+pub fn reported_update(post: &Post, said_at: Timestamp) -> Option<&Update> {
     post.updates.iter().find(|update| update.at == said_at).or(post.updates.last())
 }
 
 /// A post as a mail, without the reader's personal links.
-pub fn letter(page: &StatusPage, post: &Post, said_at: i64, public_url: &str) -> Message {
+pub fn letter(page: &StatusPage, post: &Post, said_at: Timestamp, public_url: &str) -> Message {
     let update = reported_update(post, said_at);
     let state = match (update, post.kind) {
         (Some(update), _) => update.label(),

@@ -4,27 +4,28 @@
 //! reader must not believe the verdict for longer than its last result is fresh.
 
 use super::{State, Timeline, VerdictChange};
+use crate::time::{TimeDelta, Timestamp};
 use std::ops::Range;
 
 /// What is known about the end of a record. The default is a complete one.
 #[derive(Debug, Clone, Default)]
 pub struct RecordMark {
     /// The newest time up to which one of its agents has reported.
-    pub reported_through: Option<i64>,
+    pub reported_through: Option<Timestamp>,
     /// The times without a gateway whose results are not in the record yet.
-    pub absences: Vec<Range<i64>>,
+    pub absences: Vec<Range<Timestamp>>,
     /// When its job was due to be evaluated again, if that has not happened.
-    pub overdue_at: Option<i64>,
-    pub stale_after_ms: i64,
+    pub overdue_at: Option<Timestamp>,
+    pub stale_after_ms: TimeDelta,
 }
 
 impl RecordMark {
     /// The timeline of these stored verdicts, as far as results show it.
     pub fn timeline(&self, changes: &[VerdictChange]) -> Timeline {
         let gaps =
-            self.absences.iter().cloned().chain(self.reported_through.map(|at| at..i64::MAX));
+            self.absences.iter().cloned().chain(self.reported_through.map(|at| at..Timestamp::MAX));
         let stale = gaps.map(|gap| gap.start.saturating_add(self.stale_after_ms)..gap.end);
-        let unseen = Vec::from_iter(stale.chain(self.overdue_at.map(|at| at..i64::MAX)));
+        let unseen = Vec::from_iter(stale.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
         Timeline::of(changes).covered(&unseen, State::Unknown).with_unresolved()
     }
 }
@@ -33,20 +34,21 @@ impl RecordMark {
 mod tests {
     use super::*;
     use crate::correlation::Verdict;
+    use crate::time::units::{ms, ts};
 
     #[test]
     fn verdict_counts_only_while_its_last_result_is_fresh() {
-        let changes = [(0, Some(Verdict::Up)), (500, Some(Verdict::Down))];
-        let absences = vec![100..300, 400..405];
+        let changes = [(ts(0), Some(Verdict::Up)), (ts(500), Some(Verdict::Down))];
+        let absences = vec![ts(100)..ts(300), ts(400)..ts(405)];
         let mark = RecordMark {
-            reported_through: Some(600),
+            reported_through: Some(ts(600)),
             absences,
-            stale_after_ms: 10,
+            stale_after_ms: ms(10),
             ..RecordMark::default()
         };
         let timeline = mark.timeline(&changes);
-        let time = timeline.spent(0..1_000);
-        assert_eq!((time.up, time.down, time.unknown), (310, 110, 580));
-        assert_eq!([200, 700].map(|at| timeline.at(at)), [State::Unknown, State::Unresolved]);
+        let time = timeline.spent(ts(0)..ts(1_000));
+        assert_eq!((time.up, time.down, time.unknown), (ms(310), ms(110), ms(580)));
+        assert_eq!([200, 700].map(|at| timeline.at(ts(at))), [State::Unknown, State::Unresolved]);
     }
 }

@@ -12,26 +12,27 @@ pub use past::{CorrectionKind, ManualCorrection, MonitorPast, OutageIncident};
 pub use timeline::{State, StateCounts, Timeline};
 
 use crate::correlation::Verdict;
+use crate::time::{TimeDelta, Timestamp};
 use std::ops::{AddAssign, Range};
 
 /// A verdict and when it began, ms. `None`: the monitor is not checked.
-pub type VerdictChange = (i64, Option<Verdict>);
+pub type VerdictChange = (Timestamp, Option<Verdict>);
 
 /// Time by verdict, ms.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct TimeSpent {
-    pub up: i64,
-    pub degraded: i64,
-    pub down: i64,
-    pub unknown: i64,
-    pub maintenance: i64,
+    pub up: TimeDelta,
+    pub degraded: TimeDelta,
+    pub down: TimeDelta,
+    pub unknown: TimeDelta,
+    pub maintenance: TimeDelta,
     /// By a correction.
-    pub excluded: i64,
+    pub excluded: TimeDelta,
 }
 
 impl TimeSpent {
     /// The time that counts for uptime.
-    pub fn known(&self) -> i64 {
+    pub fn known(&self) -> TimeDelta {
         self.up + self.degraded + self.down
     }
 
@@ -40,7 +41,9 @@ impl TimeSpent {
     pub fn uptime(&self) -> Option<f64> {
         let (good, known) = (self.up + self.degraded, self.known());
         // In whole numbers, so that 1 means that it was never down.
-        (known > 0).then(|| (i128::from(good) * 1_000_000 / i128::from(known)) as f64 / 1e6)
+        (known > TimeDelta::ZERO).then(|| {
+            (i128::from(good.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64 / 1e6
+        })
     }
 }
 
@@ -56,14 +59,14 @@ impl AddAssign for TimeSpent {
 }
 
 /// The intersection of two ranges. It may be empty.
-pub fn overlap(one: &Range<i64>, other: &Range<i64>) -> Range<i64> {
+pub fn overlap(one: &Range<Timestamp>, other: &Range<Timestamp>) -> Range<Timestamp> {
     one.start.max(other.start)..one.end.min(other.end)
 }
 
 /// The same time as sorted windows that do not overlap.
-pub fn joined(mut windows: Vec<Range<i64>>) -> Vec<Range<i64>> {
+pub fn joined(mut windows: Vec<Range<Timestamp>>) -> Vec<Range<Timestamp>> {
     windows.sort_by_key(|window| window.start);
-    let mut joined: Vec<Range<i64>> = Vec::new();
+    let mut joined: Vec<Range<Timestamp>> = Vec::new();
     for window in windows.into_iter().filter(|window| window.start < window.end) {
         match joined.last_mut().filter(|last| window.start <= last.end) {
             Some(last) => last.end = last.end.max(window.end),
@@ -76,16 +79,16 @@ pub fn joined(mut windows: Vec<Range<i64>>) -> Vec<Range<i64>> {
 /// An incident of a time before verdicts were recorded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PastIncident {
-    pub started_at: i64,
+    pub started_at: Timestamp,
     /// The verdicts of its timeline, in order.
-    pub verdicts: Vec<(i64, Verdict)>,
-    pub resolved_at: Option<i64>,
+    pub verdicts: Vec<(Timestamp, Verdict)>,
+    pub resolved_at: Option<Timestamp>,
 }
 
 /// Rebuilds the changes of a time before they were recorded. `watched` has the times with results,
 /// in order. Outside of incidents, the monitor was up.
-pub fn rebuild(watched: &[Range<i64>], incidents: &[PastIncident]) -> Vec<VerdictChange> {
-    let mut verdicts: Vec<(i64, Verdict)> = Vec::new();
+pub fn rebuild(watched: &[Range<Timestamp>], incidents: &[PastIncident]) -> Vec<VerdictChange> {
+    let mut verdicts: Vec<(Timestamp, Verdict)> = Vec::new();
     for incident in incidents {
         // The verdict of its first event is valid since the incident began.
         let first = incident.verdicts.first().map(|(_, verdict)| (incident.started_at, *verdict));

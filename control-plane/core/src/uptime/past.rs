@@ -1,9 +1,10 @@
 //! The past of a monitor: what was measured, and what people corrected.
 
 use super::{State, Timeline};
+use crate::ids::{CorrectionId, IncidentId};
+use crate::time::Timestamp;
 use crate::words::words;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// What a correction does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,19 +23,19 @@ words!(
 /// A change of uptime by a person. It never changes the record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManualCorrection {
-    pub id: Uuid,
+    pub id: CorrectionId,
     pub kind: CorrectionKind,
-    pub time: Range<i64>,
+    pub time: Range<Timestamp>,
     pub reason: String,
 }
 
 /// An incident in which a monitor was down by its quorum.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OutageIncident {
-    pub id: Uuid,
+    pub id: IncidentId,
     /// An open one ends at `i64::MAX`.
-    pub time: Range<i64>,
-    pub acknowledged_at: Option<i64>,
+    pub time: Range<Timestamp>,
+    pub acknowledged_at: Option<Timestamp>,
     pub cause: Option<String>,
     /// The channels in question were notified of it, or are about to be.
     pub is_notified: bool,
@@ -48,7 +49,7 @@ pub struct OutageIncident {
 #[derive(Debug, Clone, Default)]
 pub struct MonitorPast {
     pub record: Timeline,
-    pub maintenance: Vec<Range<i64>>,
+    pub maintenance: Vec<Range<Timestamp>>,
     /// In the order of their starts.
     pub corrections: Vec<ManualCorrection>,
 }
@@ -67,7 +68,7 @@ impl MonitorPast {
     }
 
     /// The times of the corrections of one kind.
-    pub fn times(&self, kind: CorrectionKind) -> Vec<Range<i64>> {
+    pub fn times(&self, kind: CorrectionKind) -> Vec<Range<Timestamp>> {
         self.corrections.iter().filter(|it| it.kind == kind).map(|it| it.time.clone()).collect()
     }
 }

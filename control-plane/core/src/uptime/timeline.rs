@@ -2,6 +2,7 @@
 
 use super::{TimeSpent, VerdictChange, joined};
 use crate::correlation::Verdict;
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use strum::VariantArray;
@@ -36,12 +37,12 @@ impl StateCounts {
 
 /// Each state with its start, ms. Before the first one, nothing is checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Timeline(Vec<(i64, State)>);
+pub struct Timeline(Vec<(Timestamp, State)>);
 
 /// The changes must be in order. Of several at the same time, the last one counts.
-impl FromIterator<(i64, State)> for Timeline {
-    fn from_iter<I: IntoIterator<Item = (i64, State)>>(all: I) -> Self {
-        let mut changes: Vec<(i64, State)> = Vec::new();
+impl FromIterator<(Timestamp, State)> for Timeline {
+    fn from_iter<I: IntoIterator<Item = (Timestamp, State)>>(all: I) -> Self {
+        let mut changes: Vec<(Timestamp, State)> = Vec::new();
         for (at, state) in all {
             changes.pop_if(|last| last.0 == at);
             if changes.last().map_or(State::Unchecked, |last| last.1) != state {
@@ -86,7 +87,7 @@ impl Timeline {
     /// What `decide` returns whenever one of the timelines changes.
     pub fn merge<'a>(
         all: impl IntoIterator<Item = &'a Self>,
-        decide: impl Fn(i64, &StateCounts) -> State,
+        decide: impl Fn(Timestamp, &StateCounts) -> State,
     ) -> Self {
         let (mut changes, mut counts) = (Vec::new(), StateCounts::default());
         for timeline in all {
@@ -105,19 +106,19 @@ impl Timeline {
 
     /// What `decide` returns for the states of both at each moment.
     pub fn zip(&self, other: &Self, decide: impl Fn(State, State) -> State) -> Self {
-        let mut moments: Vec<i64> = self.0.iter().chain(&other.0).map(|it| it.0).collect();
+        let mut moments: Vec<Timestamp> = self.0.iter().chain(&other.0).map(|it| it.0).collect();
         moments.sort_unstable();
         moments.into_iter().map(|at| (at, decide(self.at(at), other.at(at)))).collect()
     }
 
     /// `state` within these times, which may overlap.
-    pub fn during(times: &[Range<i64>], state: State) -> Self {
-        let edges = |time: Range<i64>| [(time.start, state), (time.end, State::Unchecked)];
+    pub fn during(times: &[Range<Timestamp>], state: State) -> Self {
+        let edges = |time: Range<Timestamp>| [(time.start, state), (time.end, State::Unchecked)];
         joined(times.to_vec()).into_iter().flat_map(edges).collect()
     }
 
     /// Gives `state` to the checked moments of these times.
-    pub fn covered(&self, times: &[Range<i64>], state: State) -> Self {
+    pub fn covered(&self, times: &[Range<Timestamp>], state: State) -> Self {
         self.zip(&Self::during(times, state), |own, cover| match (own, cover) {
             (State::Unchecked, _) | (_, State::Unchecked) => own,
             _ => cover,
@@ -130,31 +131,34 @@ impl Timeline {
     }
 
     /// Keeps only these times.
-    pub fn within(&self, times: &[Range<i64>]) -> Self {
+    pub fn within(&self, times: &[Range<Timestamp>]) -> Self {
         self.zip(&Self::during(times, State::Down), Ord::min)
     }
 
-    pub fn at(&self, moment: i64) -> State {
+    pub fn at(&self, moment: Timestamp) -> State {
         let begun = self.0.partition_point(|(since, _)| *since <= moment);
         self.0[..begun].last().map_or(State::Unchecked, |last| last.1)
     }
 
     /// The spans that touch `range`, in their whole length. The last one ends at `i64::MAX`.
-    pub fn spans(&self, range: Range<i64>) -> impl Iterator<Item = (Range<i64>, State)> {
+    pub fn spans(
+        &self,
+        range: Range<Timestamp>,
+    ) -> impl Iterator<Item = (Range<Timestamp>, State)> {
         let first = self.0.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
         let changes = &self.0[first..];
-        let ends = changes.iter().skip(1).map(|next| next.0).chain([i64::MAX]);
+        let ends = changes.iter().skip(1).map(|next| next.0).chain([Timestamp::MAX]);
         let spans = changes.iter().zip(ends).map(|((start, it), end)| (*start..end, *it));
         spans.take_while(move |(span, _)| span.start.max(range.start) < range.end)
     }
 
     /// The times of being down that touch `range`, in their whole length.
-    pub fn outages(&self, range: Range<i64>) -> impl Iterator<Item = Range<i64>> {
+    pub fn outages(&self, range: Range<Timestamp>) -> impl Iterator<Item = Range<Timestamp>> {
         self.spans(range).filter(|(_, it)| *it == State::Down).map(|(span, _)| span)
     }
 
     /// The time within `range` by state.
-    pub fn spent(&self, range: Range<i64>) -> TimeSpent {
+    pub fn spent(&self, range: Range<Timestamp>) -> TimeSpent {
         let mut spent = TimeSpent::default();
         for (span, state) in self.spans(range.clone()) {
             let time = match state {

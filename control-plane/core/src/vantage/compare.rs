@@ -1,6 +1,7 @@
 //! Compares the observations of each agent with those of the others.
 
 use super::{ANSWER_MS, FRESH_MS, Input, Look, SUDDEN_MS, UNRELATED, Watch};
+use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An agent's observation of a target, compared with those of other agents.
@@ -21,7 +22,7 @@ type Other<'a> = (&'a Look, bool);
 
 impl<'a> ComparedResult<'a> {
     /// Compares `look` with those of `others`.
-    fn new(watch: &'a Watch, look: &'a Look, others: &[Other<'_>], now: i64) -> Self {
+    fn new(watch: &'a Watch, look: &'a Look, others: &[Other<'_>], now: Timestamp) -> Self {
         let count = |what: PeerResult| {
             let says = others.iter().map(|other| says(watch, look, *other, now));
             says.filter(|said| *said == what).count()
@@ -44,7 +45,7 @@ impl<'a> ComparedResult<'a> {
     /// Whether it shows that an agent distrusted since `lost_at` is still faulty: a failure that
     /// began with the fault or later, and that nobody else sees. An older failure has another
     /// reason, for example a target that blocks this agent.
-    fn is_wrong(&self, lost_at: i64) -> bool {
+    fn is_wrong(&self, lost_at: Timestamp) -> bool {
         let since = self.look.failing_since;
         (self.contradicted || !self.witnessed) && since.is_some_and(|at| at >= lost_at - FRESH_MS)
     }
@@ -60,7 +61,7 @@ enum PeerResult {
     Nothing,
 }
 
-fn says(watch: &Watch, look: &Look, (other, trusted): Other<'_>, now: i64) -> PeerResult {
+fn says(watch: &Watch, look: &Look, (other, trusted): Other<'_>, now: Timestamp) -> PeerResult {
     let Some(began) = look.failing_since else {
         return if trusted { PeerResult::Well } else { PeerResult::Nothing };
     };
@@ -92,7 +93,7 @@ impl<'a> AgentResults<'a> {
     }
 
     /// Whether nearly all of the newest observations are contradicted, however few they are.
-    fn broke_suddenly(&self, now: i64, apart: Apart) -> bool {
+    fn broke_suddenly(&self, now: Timestamp, apart: Apart) -> bool {
         let mut unrelated = Unrelated::new(apart);
         let mut contradicted = 0;
         let recent = self.compared().take_while(|seen| now - seen.look.at <= SUDDEN_MS);
@@ -122,11 +123,11 @@ pub(super) struct Comparison<'a> {
     pub(super) apart: Apart,
     /// The trusted agents, or all agents if none is trusted.
     heard: BTreeSet<&'a str>,
-    now: i64,
+    now: Timestamp,
 }
 
 impl<'a> Comparison<'a> {
-    pub(super) fn new(input: &'a Input, trusted: &BTreeSet<&'a str>, now: i64) -> Self {
+    pub(super) fn new(input: &'a Input, trusted: &BTreeSet<&'a str>, now: Timestamp) -> Self {
         let mut tallies: BTreeMap<&str, AgentResults<'_>> = BTreeMap::new();
         let heard = match trusted.is_empty() {
             true => input.agents.iter().map(|agent| agent.id.as_str()).collect(),
@@ -165,7 +166,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Whether the agent's observations since `lost_at` show that it works again.
-    pub(super) fn is_well(&self, agent: &str, lost_at: i64) -> bool {
+    pub(super) fn is_well(&self, agent: &str, lost_at: Timestamp) -> bool {
         let Some(tally) = self.tallies.get(agent) else { return false };
         let newer = |seen: &&ComparedResult<'_>| seen.look.at > lost_at;
         let (all, seen, wrong) = match tally.compared().count() {

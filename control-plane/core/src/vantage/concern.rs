@@ -6,6 +6,7 @@
 
 use super::{Agent, Input, Look, Watch};
 use crate::subject::SubjectKind;
+use crate::time::Timestamp;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -52,7 +53,7 @@ pub(super) fn is_of(agent: &Agent, subject: SubjectKind, id: &str) -> bool {
 }
 
 /// What the subject sees fail, what it sees healthy, and the rest, each the newest first.
-fn order(watch: &Watch, own: &BTreeSet<&str>) -> (u8, Reverse<Option<i64>>) {
+fn order(watch: &Watch, own: &BTreeSet<&str>) -> (u8, Reverse<Option<Timestamp>>) {
     let looks = || watch.seats.iter().filter(|look: &&Look| own.contains(look.agent.as_str()));
     let rank = match looks().next() {
         Some(_) if looks().any(|look| look.failing_since.is_some()) => 0,

@@ -8,44 +8,49 @@ use crate::correlation::{
     DISTRUSTED, LastObservation, MonitorRegion, RegionAssignment, RegionState, StateRow,
     Thresholds, last_observation,
 };
+use crate::ids::{MonitorId, RegionId};
 use crate::incident::{Condition, Open};
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// An enrolled agent, and whether it is trusted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentTrust {
     pub id: String,
     pub host_name: String,
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     /// Since when it is distrusted.
-    pub distrusted_at: Option<i64>,
+    pub distrusted_at: Option<Timestamp>,
 }
 
 /// A monitor that an agent checks in a region, with the stored state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentRegion {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub held: RegionAssignment,
     pub row: Option<StateRow>,
     /// When the newest confirmation was requested that the agent answered with a success. A steady
     /// success is not stored anywhere else.
-    pub answered: Option<i64>,
+    pub answered: Option<Timestamp>,
 }
 
 impl AgentRegion {
     /// The agent's newest observation, including answers to confirmations.
-    fn look(&self, stale_after_ms: i64, now: i64) -> Option<Look> {
+    fn look(&self, stale_after_ms: TimeDelta, now: Timestamp) -> Option<Look> {
         let observation = self.last_observation(stale_after_ms, now)?;
         Some(Look::of(self.agent_id.clone(), observation, self.answered))
     }
 
-    fn last_observation(&self, stale_after_ms: i64, now: i64) -> Option<LastObservation> {
+    fn last_observation(
+        &self,
+        stale_after_ms: TimeDelta,
+        now: Timestamp,
+    ) -> Option<LastObservation> {
         let seat = MonitorRegion {
             region: String::new(),
             region_id: None,
@@ -79,30 +84,30 @@ impl FleetMonitor {
 pub struct FleetSnapshot {
     pub agents: Vec<AgentTrust>,
     /// Regions that have had an agent and were not retired.
-    pub regions: Vec<(Uuid, String)>,
+    pub regions: Vec<(RegionId, String)>,
     /// Those of them that `*` leaves out.
-    pub private_regions: BTreeSet<Uuid>,
+    pub private_regions: BTreeSet<RegionId>,
     /// Sorted by monitor.
     pub seats: Vec<AgentRegion>,
     /// Enabled monitors.
-    pub monitors: BTreeMap<Uuid, FleetMonitor>,
+    pub monitors: BTreeMap<MonitorId, FleetMonitor>,
     /// The known networks of monitors that some agent sees fail.
-    pub networks: BTreeMap<Uuid, String>,
+    pub networks: BTreeMap<MonitorId, String>,
     /// Open incidents about agents and regions, each with its cause.
     pub incidents: Vec<(SubjectKind, String, Option<String>)>,
 }
 
 impl FleetSnapshot {
     /// Monitors that some agent sees fail.
-    pub fn failing(&self) -> BTreeSet<Uuid> {
+    pub fn failing(&self) -> BTreeSet<MonitorId> {
         let fails = |seat: &&AgentRegion| seat.row.as_ref().is_some_and(|row| row.failures > 0);
         self.seats.iter().filter(fails).map(|seat| seat.monitor_id).collect()
     }
 
     /// When a scheduled check last saw each monitor healthy. Answers to confirmations do not count:
     /// a confirmation runs because a region fails, so the monitor may be about to go down.
-    pub fn seen_healthy(&self, now: i64) -> BTreeMap<Uuid, i64> {
-        let mut healthy: BTreeMap<Uuid, i64> = BTreeMap::new();
+    pub fn seen_healthy(&self, now: Timestamp) -> BTreeMap<MonitorId, Timestamp> {
+        let mut healthy: BTreeMap<MonitorId, Timestamp> = BTreeMap::new();
         for seat in &self.seats {
             let Some(monitor) = self.monitors.get(&seat.monitor_id) else { continue };
             if seat.held.revision != monitor.revision {
@@ -118,8 +123,8 @@ impl FleetSnapshot {
     }
 
     /// When each region last saw a target healthy that it has not seen fail since, by region name.
-    pub fn regions_healthy(&self, now: i64) -> BTreeMap<String, i64> {
-        let mut healthy: BTreeMap<String, i64> = BTreeMap::new();
+    pub fn regions_healthy(&self, now: Timestamp) -> BTreeMap<String, Timestamp> {
+        let mut healthy: BTreeMap<String, Timestamp> = BTreeMap::new();
         for seat in &self.seats {
             let Some(monitor) = self.monitors.get(&seat.monitor_id) else { continue };
             let region = self.regions.iter().find(|(id, _)| *id == seat.region_id);
@@ -135,8 +140,8 @@ impl FleetSnapshot {
     }
 
     /// The names of the regions that check each monitor.
-    pub fn regions_by_monitor(&self) -> BTreeMap<Uuid, BTreeSet<String>> {
-        let mut found: BTreeMap<Uuid, BTreeSet<String>> = BTreeMap::new();
+    pub fn regions_by_monitor(&self) -> BTreeMap<MonitorId, BTreeSet<String>> {
+        let mut found: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
         for seat in &self.seats {
             let region = self.regions.iter().find(|(id, _)| *id == seat.region_id);
             found.entry(seat.monitor_id).or_default().extend(region.map(|(_, name)| name.clone()));
@@ -144,7 +149,7 @@ impl FleetSnapshot {
         found
     }
 
-    fn watches(&self, now: i64) -> Vec<Watch> {
+    fn watches(&self, now: Timestamp) -> Vec<Watch> {
         let of_one = |seats: &[AgentRegion]| {
             let monitor_id = seats.first()?.monitor_id;
             let FleetMonitor { revision, spec, host } = self.monitors.get(&monitor_id)?;
@@ -176,15 +181,15 @@ pub struct TrustChanges {
     pub input: Input,
     pub plan: Plan,
     /// Monitors to evaluate again, because the trust in one of their agents changed.
-    pub affected: BTreeSet<Uuid>,
+    pub affected: BTreeSet<MonitorId>,
     /// Monitors and regions of agents that are trusted again.
-    regained: BTreeSet<(Uuid, Uuid)>,
+    regained: BTreeSet<(MonitorId, RegionId)>,
     /// Names of agents and regions, by id.
     names: BTreeMap<String, String>,
 }
 
 /// Compares an organisation's agents at `now`.
-pub fn decide(fleet: &FleetSnapshot, now: i64) -> TrustChanges {
+pub fn decide(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
     let assigned: BTreeSet<&str> = fleet.seats.iter().map(|seat| seat.agent_id.as_str()).collect();
     let agents = fleet.agents.iter().map(|agent| Agent {
         assigned: assigned.contains(agent.id.as_str()),
@@ -204,7 +209,7 @@ pub fn decide(fleet: &FleetSnapshot, now: i64) -> TrustChanges {
     plan.open.retain(|fault| {
         !other.iter().any(|(kind, id, _)| (*kind, id) == (fault.subject, &fault.id))
     });
-    let places = |agents: &[String]| -> BTreeSet<(Uuid, Uuid)> {
+    let places = |agents: &[String]| -> BTreeSet<(MonitorId, RegionId)> {
         let seats = fleet.seats.iter().filter(|seat| agents.contains(&seat.agent_id));
         seats.map(|seat| (seat.monitor_id, seat.region_id)).collect()
     };
@@ -222,20 +227,20 @@ impl TrustChanges {
     }
 
     /// Monitors of agents that are trusted again.
-    pub fn regained_monitors(&self) -> BTreeSet<Uuid> {
+    pub fn regained_monitors(&self) -> BTreeSet<MonitorId> {
         self.regained.iter().map(|(monitor_id, _)| *monitor_id).collect()
     }
 
     /// The new state of a region. Results from before its agent was trusted again do not count, so
     /// the next check decides. `None`: the state stays.
-    pub fn reset(&self, place: (Uuid, Uuid), row: &StateRow) -> Option<StateRow> {
+    pub fn reset(&self, place: (MonitorId, RegionId), row: &StateRow) -> Option<StateRow> {
         let steady = row.state == RegionState::Up && row.failures == 0;
         let resets = self.regained.contains(&place) && !steady;
         resets.then(|| row.clone().without_votes())
     }
 
     /// The condition of an agent or region that becomes distrusted.
-    pub fn open(&self, fault: &Fault, group_wait_ms: i64, now: i64) -> Condition {
+    pub fn open(&self, fault: &Fault, group_wait_ms: TimeDelta, now: Timestamp) -> Condition {
         distrusted(&self.name(&fault.id), fault, group_wait_ms, now)
     }
 
@@ -245,7 +250,7 @@ impl TrustChanges {
         subject: (SubjectKind, &str),
         name: &str,
         open: &Open,
-        now: i64,
+        now: Timestamp,
     ) -> Condition {
         trusted(&self.input, subject, (name, open.started_at), now)
     }

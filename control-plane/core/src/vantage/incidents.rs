@@ -8,10 +8,16 @@ use crate::correlation::{DISTRUSTED, Scope};
 use crate::incident::{Closing, Condition, Failure, Notify};
 use crate::recovery::{Ending, Proof};
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
 /// An agent or region that becomes distrusted.
-pub fn distrusted(name: &str, fault: &Fault, group_wait_ms: i64, now: i64) -> Condition {
+pub fn distrusted(
+    name: &str,
+    fault: &Fault,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
+) -> Condition {
     let (summary, since) = (format!("{name} {}", fault.sentence()), fault.since.unwrap_or(now));
     let mut failure = Failure {
         scope: Scope::Regional,
@@ -26,8 +32,8 @@ pub fn distrusted(name: &str, fault: &Fault, group_wait_ms: i64, now: i64) -> Co
 pub fn trusted(
     input: &Input,
     (kind, id): (SubjectKind, &str),
-    (name, since): (&str, i64),
-    now: i64,
+    (name, since): (&str, Timestamp),
+    now: Timestamp,
 ) -> Condition {
     let after = elapsed(now - since);
     if !input.takes_part(kind, id) {

@@ -38,6 +38,7 @@ mod incidents;
 
 use crate::correlation::LastObservation;
 use crate::subject::SubjectKind;
+use crate::time::{TimeDelta, Timestamp};
 use compare::{ComparedResult, Comparison, unrelated};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -48,18 +49,18 @@ pub use decide::{AgentRegion, AgentTrust, FleetMonitor, FleetSnapshot, TrustChan
 pub use incidents::{distrusted, trusted};
 
 /// Observations up to this age are the newest, ms.
-pub const SUDDEN_MS: i64 = 15_000;
+pub const SUDDEN_MS: TimeDelta = TimeDelta::from_secs(15);
 /// How many unrelated targets must fail. Fewer may be chance.
 pub const UNRELATED: usize = 3;
 /// How recently a failure must have begun to be part of a sudden break, ms.
-pub const FRESH_MS: i64 = 120_000;
+pub const FRESH_MS: TimeDelta = TimeDelta::from_mins(2);
 /// How long after the failure that requested a confirmation an answer may come, ms.
-pub const ANSWER_MS: i64 = 2_000;
+pub const ANSWER_MS: TimeDelta = TimeDelta::from_secs(2);
 /// How long it takes to request checks from other agents and to receive the results, without the
 /// checks themselves, ms.
-const DELIVERY_MS: i64 = 5_000;
+const DELIVERY_MS: TimeDelta = TimeDelta::from_secs(5);
 /// How long an agent stays distrusted at least, ms.
-pub const MIN_DISTRUST_MS: i64 = 60_000;
+pub const MIN_DISTRUST_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// What the agents of an organisation are compared by.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,7 +77,7 @@ pub struct Agent {
     pub id: String,
     pub region_id: String,
     #[serde(rename = "discredited_at")]
-    pub distrusted_at: Option<i64>,
+    pub distrusted_at: Option<Timestamp>,
     /// Whether it has any monitors.
     pub assigned: bool,
 }
@@ -93,14 +94,14 @@ pub struct Watch {
     pub needed: u32,
     /// See [`settles_ms`].
     #[serde(default)]
-    pub settles_ms: i64,
+    pub settles_ms: TimeDelta,
     pub seats: Vec<Look>,
 }
 
 /// How long after a failure began all other agents have checked the target, ms. With confirmation
 /// checks that takes two timeouts, otherwise an interval and a timeout. At most [`FRESH_MS`].
-pub fn settles_ms(spec: &MonitorSpec) -> i64 {
-    let ms = |span: Span| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
+pub fn settles_ms(spec: &MonitorSpec) -> TimeDelta {
+    let ms = |span: Span| TimeDelta::from_std(span.0);
     let first = if spec.policy.confirm { ms(spec.timeout()) } else { ms(spec.interval) };
     first.saturating_add(ms(spec.timeout())).saturating_add(DELIVERY_MS).min(FRESH_MS)
 }
@@ -111,16 +112,16 @@ pub struct Look {
     pub agent: String,
     /// When the present failures began. `None`: the target is healthy. Inconclusive observations
     /// are left out.
-    pub failing_since: Option<i64>,
+    pub failing_since: Option<Timestamp>,
     /// Since when the target is known to be healthy. `None`: it fails.
-    pub well_since: Option<i64>,
-    pub at: i64,
+    pub well_since: Option<Timestamp>,
+    pub at: Timestamp,
 }
 
 impl Look {
     /// The observation of `agent`. `answered`: when the newest confirmation was requested that it
     /// answered with a success. A steady success is not stored anywhere else.
-    pub fn of(agent: String, looked: LastObservation, answered: Option<i64>) -> Self {
+    pub fn of(agent: String, looked: LastObservation, answered: Option<Timestamp>) -> Self {
         let LastObservation { failing_since, well_since, at } = looked;
         let answered = answered.filter(|_| failing_since.is_none());
         Self { agent, failing_since, well_since, at: at.max(answered.unwrap_or(at)) }
@@ -158,7 +159,7 @@ pub struct Fault {
     /// How many of the contradicted targets have nothing in common.
     pub unrelated: u32,
     /// When the first of the contradicted failures began.
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
 }
 
 impl Fault {
@@ -182,7 +183,7 @@ impl Fault {
 }
 
 /// Compares the agents at `now`.
-pub fn plan(input: &Input, now: i64) -> Plan {
+pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let mut plan = Plan::default();
     let mut trusted: BTreeSet<&str> = input
         .agents

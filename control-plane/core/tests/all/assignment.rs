@@ -1,25 +1,27 @@
 //! Random fleets that change: what the assignment planner promises whatever happens.
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{
     Agent, Assign, Current, Ended, Health, Input, Monitor, Plan, Reason, Region,
     monitors_without_votes, plan,
 };
+use hyperverge_control_core::ids::{MonitorId, RegionId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::monitor::Quorum;
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 const CAPABILITY: &str = "probe:http";
 
 fn region(n: u128) -> Region {
-    Region { id: Uuid::from_u128(100 + n), name: format!("region-{n}"), is_private: false }
+    Region { id: RegionId::from_u128(100 + n), name: format!("region-{n}"), is_private: false }
 }
 
 fn agent(n: u128, region: u128, health: Health, able: bool) -> Agent {
     let capabilities = if able { BTreeSet::from([CAPABILITY.to_owned()]) } else { BTreeSet::new() };
     Agent {
         id: format!("agent-{n}"),
-        region_id: Uuid::from_u128(100 + region),
+        region_id: RegionId::from_u128(100 + region),
         health,
         capabilities,
         complete_through: None,
@@ -31,10 +33,10 @@ fn agent(n: u128, region: u128, health: Health, able: bool) -> Agent {
 
 fn monitor(n: u128, revision: i64, interval_ms: i64, regions: &[&str]) -> Monitor {
     Monitor {
-        id: Uuid::from_u128(n),
+        id: MonitorId::from_u128(n),
         revision,
         enabled: true,
-        interval_ms,
+        interval_ms: ms(interval_ms),
         regions: regions.iter().map(|name| (*name).to_owned()).collect(),
         capability: CAPABILITY.to_owned(),
         needs: BTreeSet::new(),
@@ -86,17 +88,18 @@ fn three_regions() -> Input {
 #[test]
 fn a_new_monitor_strikes_every_third_of_its_interval() {
     let mut input = three_regions();
-    let first = plan(&input, 1_000_000);
+    let first = plan(&input, ts(1_000_000));
     assert_eq!(first.assigns.len(), 3);
     for assign in &first.assigns {
         assert_eq!(assign.reason, Reason::New);
         let due = assign.slots.due(assign.first_slot);
-        assert!((1_002_001..=1_032_000).contains(&due), "{due}");
+        assert!((1_002_001..=1_032_000).contains(&due.as_millis()), "{due}");
     }
-    let anchors: BTreeSet<i64> = first.assigns.iter().map(|a| a.slots.anchor_ms % 10_000).collect();
+    let anchors: BTreeSet<TimeDelta> =
+        first.assigns.iter().map(|a| a.slots.anchor_ms % ms(10_000)).collect();
     assert_eq!(anchors.len(), 1, "equal but for multiples of a third");
     apply(&mut input, &first);
-    assert!(plan(&input, 1_000_001).is_empty());
+    assert!(plan(&input, ts(1_000_001)).is_empty());
 }
 
 #[test]
@@ -104,56 +107,56 @@ fn checks_of_many_monitors_share_ticks_and_begin_at_once() {
     let monitor = |n| Monitor { at_once: true, ..monitor(n, 1, 30_000, &["*"]) };
     let exact = Input { monitors: (0..200).map(monitor).collect(), ..three_regions() };
     let ticked = Input { monitor_count: 200, ..exact.clone() };
-    let [exact, ticked] = [exact, ticked].map(|input| plan(&input, 1_000_000).assigns);
+    let [exact, ticked] = [exact, ticked].map(|input| plan(&input, ts(1_000_000)).assigns);
     assert_eq!(ticked.len(), 600);
     let first_due = |assigns: &[Assign]| assigns.iter().map(|a| a.slots.due(a.first_slot)).min();
     for (exact, ticked) in exact.chunks(3).zip(ticked.chunks(3)) {
-        assert!(ticked.iter().all(|assign| assign.slots.anchor_ms % 50 == 0), "{ticked:?}");
-        assert!(first_due(ticked).unwrap() < first_due(exact).unwrap() + 50, "{ticked:?}");
+        assert!(ticked.iter().all(|assign| assign.slots.anchor_ms % ms(50) == ms(0)), "{ticked:?}");
+        assert!(first_due(ticked).unwrap() < first_due(exact).unwrap() + ms(50), "{ticked:?}");
     }
 }
 
 #[test]
 fn a_hand_over_goes_on_where_the_last_agent_ends() {
     let mut input = three_regions();
-    let first = plan(&input, 1_000_000);
+    let first = plan(&input, ts(1_000_000));
     apply(&mut input, &first);
     let before = first.assigns[0].clone();
     for agent in &mut input.agents {
-        agent.complete_through = Some(1_400_000);
+        agent.complete_through = Some(ts(1_400_000));
         if agent.id == before.agent_id {
             agent.health = Health::Silent;
         }
     }
-    let second = plan(&input, 1_500_000);
+    let second = plan(&input, ts(1_500_000));
     assert_eq!((second.ends.len(), second.assigns.len()), (1, 1));
     let (end, next) = (&second.ends[0], &second.assigns[0]);
     assert_eq!((end.reason, next.reason), (Reason::AgentSilent, Reason::AgentSilent));
     assert_eq!(end.last_slot + 1, next.first_slot);
     assert_eq!(next.slots, before.slots);
     assert_ne!(next.agent_id, before.agent_id);
-    assert_eq!(next.predecessor_through, Some(1_400_000));
+    assert_eq!(next.predecessor_through, Some(ts(1_400_000)));
     apply(&mut input, &second);
     for agent in &mut input.agents {
         agent.health = Health::Healthy;
     }
-    assert!(plan(&input, 1_600_000).is_empty(), "it stays where it went");
+    assert!(plan(&input, ts(1_600_000)).is_empty(), "it stays where it went");
 }
 
 #[test]
 fn successor_ignores_results_of_distrusted_agent() {
     for health in [Health::Silent, Health::Barred] {
         let mut input = three_regions();
-        let first = plan(&input, 1_000_000);
+        let first = plan(&input, ts(1_000_000));
         apply(&mut input, &first);
         let before = first.assigns[0].agent_id.clone();
         for agent in &mut input.agents {
-            agent.complete_through = Some(1_400_000);
+            agent.complete_through = Some(ts(1_400_000));
             if agent.id == before {
                 (agent.health, agent.distrusted) = (health, true);
             }
         }
-        let second = plan(&input, 1_500_000);
+        let second = plan(&input, ts(1_500_000));
         assert!(second.ends[0].doubted);
         assert_eq!(second.assigns[0].predecessor_through, None, "{health:?}");
     }
@@ -171,19 +174,19 @@ fn a_lost_agent_keeps_what_nobody_else_can_take_and_a_barred_one_keeps_nothing()
         ],
         ..Input::default()
     };
-    let first = plan(&input, 0);
+    let first = plan(&input, ts(0));
     assert_eq!(first.assigns.len(), 1);
     apply(&mut input, &first);
     input.agents[0].health = Health::Silent;
-    assert!(plan(&input, 100_000).is_empty());
+    assert!(plan(&input, ts(100_000)).is_empty());
     input.monitors[0].revision = 2;
-    let revised = plan(&input, 100_000);
+    let revised = plan(&input, ts(100_000));
     assert_eq!(
         revised.assigns[0].agent_id, "agent-0",
         "it hears of the new revision when it is back"
     );
     input.agents[0].health = Health::Barred;
-    let barred = plan(&input, 100_000);
+    let barred = plan(&input, ts(100_000));
     assert_eq!((barred.ends.len(), barred.assigns.len()), (1, 0));
     assert_eq!(barred.ends[0].reason, Reason::AgentBarred);
 }
@@ -191,16 +194,16 @@ fn a_lost_agent_keeps_what_nobody_else_can_take_and_a_barred_one_keeps_nothing()
 #[test]
 fn what_is_out_of_scope_ends() {
     let mut input = three_regions();
-    let first = plan(&input, 0);
+    let first = plan(&input, ts(0));
     apply(&mut input, &first);
     input.monitors[0].regions = BTreeSet::from(["region-1".to_owned()]);
-    let rescoped = plan(&input, 100_000);
+    let rescoped = plan(&input, ts(100_000));
     assert_eq!(rescoped.ends.len(), 2);
     assert!(rescoped.ends.iter().all(|end| end.reason == Reason::OutOfScope));
     input.monitors[0].enabled = false;
-    assert_eq!(plan(&input, 100_000).ends.len(), 3);
+    assert_eq!(plan(&input, ts(100_000)).ends.len(), 3);
     input.monitors.clear();
-    assert_eq!(plan(&input, 100_000).ends.len(), 3);
+    assert_eq!(plan(&input, ts(100_000)).ends.len(), 3);
 }
 
 #[test]
@@ -210,17 +213,17 @@ fn nobody_waits_until_a_clock_that_was_set_back_is_as_late_again() {
         assert_eq!(plan.assigns.len(), 3);
         for assign in &plan.assigns {
             let due = assign.slots.due(assign.first_slot);
-            assert!((now + 2_001..=now + 32_000).contains(&due), "{due}");
+            assert!((now + 2_001..=now + 32_000).contains(&due.as_millis()), "{due}");
         }
         let mut after = input.clone();
         apply(&mut after, plan);
-        assert!(hyperverge_control_core::assignment::plan(&after, now).is_empty());
+        assert!(hyperverge_control_core::assignment::plan(&after, ts(now)).is_empty());
     };
     // Given out ahead of time, and still held.
     let mut held = three_regions();
-    let first = plan(&held, ahead);
+    let first = plan(&held, ts(ahead));
     apply(&mut held, &first);
-    let again = plan(&held, now);
+    let again = plan(&held, ts(now));
     assert!(again.assigns.iter().all(|assign| assign.reason == Reason::ClockSetBack));
     begins_now(&held, &again);
     // Held, but its agent is lost.
@@ -229,19 +232,19 @@ fn nobody_waits_until_a_clock_that_was_set_back_is_as_late_again() {
         let has_it = lost.current.iter().any(|current| current.agent_id == agent.id);
         agent.health = if has_it { Health::Silent } else { Health::Healthy };
     }
-    begins_now(&lost, &plan(&lost, now));
+    begins_now(&lost, &plan(&lost, ts(now)));
     // Ended ahead of time.
     let mut ended = held.clone();
     ended.monitors[0].enabled = false;
-    let end = plan(&ended, ahead + 60_000);
+    let end = plan(&ended, ts(ahead + 60_000));
     apply(&mut ended, &end);
     ended.monitors[0].enabled = true;
-    begins_now(&ended, &plan(&ended, now));
+    begins_now(&ended, &plan(&ended, ts(now)));
     // A second or two are waited for instead.
     let mut soon = three_regions();
-    let first = plan(&soon, now + 2_000);
+    let first = plan(&soon, ts(now + 2_000));
     apply(&mut soon, &first);
-    assert!(plan(&soon, now).is_empty());
+    assert!(plan(&soon, ts(now)).is_empty());
 }
 
 #[derive(Debug, Clone)]
@@ -275,7 +278,7 @@ fn fleet(round: &Round, revisions: &[i64; 3], old: Input, now: i64) -> Input {
     let intervals = [1_000, 30_000, 3_600_000];
     let agents = (0..5)
         .map(|n| Agent {
-            complete_through: Some(now - 1_000),
+            complete_through: Some(ts(now - 1_000)),
             ..agent(n, n % 2, round.health[n as usize], round.able[n as usize])
         })
         .collect();
@@ -300,12 +303,12 @@ proptest! {
         let mut now = 1_700_000_000_000;
         // What was given out, by place and revision: (first, last or open) in order.
         type Span = (i64, Option<i64>, i64);
-        let mut owned: BTreeMap<(Uuid, Uuid, i64), Vec<Span>> = BTreeMap::new();
+        let mut owned: BTreeMap<(MonitorId, RegionId, i64), Vec<Span>> = BTreeMap::new();
         for round in &rounds {
             now += round.later_ms;
             for (revision, more) in revisions.iter_mut().zip(&round.revisions) { *revision += more; }
             input = fleet(round, &revisions, input, now);
-            let plan_now = plan(&input, now);
+            let plan_now = plan(&input, ts(now));
             for end in &plan_now.ends {
                 let current = input.current.iter()
                     .find(|c| (c.monitor_id, c.region_id) == (end.monitor_id, end.region_id)).unwrap();
@@ -313,15 +316,15 @@ proptest! {
                 spans.last_mut().unwrap().1 = Some(end.last_slot);
             }
             for assign in &plan_now.assigns {
-                prop_assert!(assign.slots.due(assign.first_slot) > now);
+                prop_assert!(assign.slots.due(assign.first_slot) > ts(now));
                 let holder = input.agents.iter().find(|a| a.id == assign.agent_id).unwrap();
                 prop_assert!(holder.health != Health::Barred);
                 prop_assert_eq!(holder.region_id, assign.region_id);
                 owned.entry((assign.monitor_id, assign.region_id, assign.revision)).or_default()
-                    .push((assign.first_slot, None, assign.slots.anchor_ms));
+                    .push((assign.first_slot, None, assign.slots.anchor_ms.as_millis()));
             }
             apply(&mut input, &plan_now);
-            let again = plan(&input, now);
+            let again = plan(&input, ts(now));
             prop_assert!(again.is_empty(), "{again:?}");
             let text = serde_json::to_string(&input).unwrap();
             prop_assert_eq!(serde_json::from_str::<Input>(&text).unwrap(), input.clone());
@@ -344,12 +347,12 @@ proptest! {
             agents: (0..count).map(|n| agent(n, 0, Health::Healthy, true)).collect(),
             ..Input::default()
         };
-        let first = plan(&input, 0);
+        let first = plan(&input, ts(0));
         apply(&mut input, &first);
         let name = format!("agent-{lost}");
         let had = input.current.iter().filter(|c| c.agent_id == name).count();
         input.agents[lost as usize].health = Health::Silent;
-        let moved = plan(&input, 100_000);
+        let moved = plan(&input, ts(100_000));
         prop_assert_eq!(moved.ends.len(), had);
         prop_assert!(moved.assigns.iter().all(|assign| assign.agent_id != name));
     }
@@ -358,25 +361,25 @@ proptest! {
 #[test]
 fn a_monitor_is_mute_when_those_who_have_nobody_could_make_a_quorum() {
     let nobody = BTreeSet::new();
-    let monitor_1 = BTreeSet::from([Uuid::from_u128(1)]);
+    let monitor_1 = BTreeSet::from([MonitorId::from_u128(1)]);
     let mut input = three_regions();
     assert_eq!(monitors_without_votes(&input, &Plan::default()), monitor_1, "nobody has it yet");
-    let first = plan(&input, 1_000_000);
+    let first = plan(&input, ts(1_000_000));
     assert_eq!(monitors_without_votes(&input, &first), nobody);
     apply(&mut input, &first);
     let unreadable = Input { monitors: Vec::new(), ..input.clone() };
-    assert_eq!(monitors_without_votes(&unreadable, &plan(&unreadable, 1_200_000)), monitor_1);
+    assert_eq!(monitors_without_votes(&unreadable, &plan(&unreadable, ts(1_200_000))), monitor_1);
     let bar = |input: &mut Input, region: u128| {
-        let region = Uuid::from_u128(100 + region);
+        let region = RegionId::from_u128(100 + region);
         for agent in input.agents.iter_mut().filter(|agent| agent.region_id == region) {
             agent.health = Health::Barred;
         }
     };
     bar(&mut input, 0);
-    let second = plan(&input, 1_500_000);
+    let second = plan(&input, ts(1_500_000));
     assert_eq!(monitors_without_votes(&input, &second), monitor_1, "it has just lost a voice");
     apply(&mut input, &second);
-    let third = plan(&input, 1_505_000);
+    let third = plan(&input, ts(1_505_000));
     assert_eq!(
         monitors_without_votes(&input, &third),
         nobody,
@@ -385,21 +388,25 @@ fn a_monitor_is_mute_when_those_who_have_nobody_could_make_a_quorum() {
     // One of the two that are left lost its vote: what is said then says nothing.
     let mut doubted = input.clone();
     for agent in &mut doubted.agents {
-        agent.distrusted = agent.region_id == Uuid::from_u128(101);
+        agent.distrusted = agent.region_id == RegionId::from_u128(101);
     }
     assert_eq!(monitors_without_votes(&doubted, &Plan::default()), monitor_1);
     // Regions that join a set of every one and have nobody outweigh those that have.
     let mut grown = input.clone();
     grown.regions.extend([region(3), region(4)]);
-    assert_eq!(monitors_without_votes(&grown, &plan(&grown, 1_510_000)), monitor_1);
+    assert_eq!(monitors_without_votes(&grown, &plan(&grown, ts(1_510_000))), monitor_1);
     grown.monitors[0].quorum = Quorum::All;
     assert_eq!(
-        monitors_without_votes(&grown, &plan(&grown, 1_510_000)),
+        monitors_without_votes(&grown, &plan(&grown, ts(1_510_000))),
         nobody,
         "three of five are not all"
     );
     grown.monitors[0].quorum = Quorum::Any;
-    assert_eq!(monitors_without_votes(&grown, &plan(&grown, 1_510_000)), monitor_1, "one would do");
+    assert_eq!(
+        monitors_without_votes(&grown, &plan(&grown, ts(1_510_000))),
+        monitor_1,
+        "one would do"
+    );
     grown.monitors[0].enabled = false;
-    assert_eq!(monitors_without_votes(&grown, &plan(&grown, 1_510_000)), nobody);
+    assert_eq!(monitors_without_votes(&grown, &plan(&grown, ts(1_510_000))), nobody);
 }

@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::backtest::{
     Compared, Difference, Outage, Question, Read, compare, count, report, run,
@@ -11,11 +12,12 @@ use hyperverge_control_core::correlation::{CheckReport, Scope, SlotReport, Verdi
 use hyperverge_control_core::history::{
     Arrival, History, Mark, PastAssignment, Place, Replay, ReplayPolicy, Revision, Through,
 };
+use hyperverge_control_core::ids::RegionId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use proptest::prelude::*;
 use serde_json::json;
-use uuid::Uuid;
 
 const INTERVAL_MS: i64 = 10_000;
 const BEGIN: i64 = 1_769_860_800_000;
@@ -23,8 +25,8 @@ const FIRST_SLOT: i64 = BEGIN / INTERVAL_MS;
 const GROUP_WAIT_MS: i64 = 5_000;
 const REGIONS: [&str; 3] = ["ap", "eu", "us"];
 
-fn region(index: usize) -> Uuid {
-    Uuid::from_u128(index as u128 + 1)
+fn region(index: usize) -> RegionId {
+    RegionId::from_u128(index as u128 + 1)
 }
 
 fn spec(policy: serde_json::Value) -> MonitorSpec {
@@ -40,7 +42,7 @@ fn history(arrivals: Vec<Arrival>) -> History {
     let place = |(index, name): (usize, &&str)| Place {
         id: region(index),
         name: (*name).to_owned(),
-        first_agent_at: Some(0),
+        first_agent_at: Some(ts(0)),
         retired_at: None,
         private_from: None,
         private_until: None,
@@ -50,8 +52,8 @@ fn history(arrivals: Vec<Arrival>) -> History {
         agent_id: format!("agent-{index}"),
         revision: 1,
         first_slot: FIRST_SLOT,
-        slots: Slots { anchor_ms: 0, interval_ms: INTERVAL_MS, first_due_ms: None },
-        assigned_at: BEGIN - 1,
+        slots: Slots { anchor_ms: ts(0), interval_ms: ms(INTERVAL_MS), first_due_ms: None },
+        assigned_at: ts(BEGIN - 1),
         ended_at: None,
         predecessor_through: None,
     };
@@ -59,7 +61,7 @@ fn history(arrivals: Vec<Arrival>) -> History {
         revisions: vec![Revision {
             number: 1,
             spec: spec(json!({})),
-            created_at: BEGIN - 2,
+            created_at: ts(BEGIN - 2),
             deleted: false,
         }],
         regions: REGIONS.iter().enumerate().map(place).collect(),
@@ -79,19 +81,19 @@ fn seen(index: usize, slot: i64, outcome: Outcome) -> Arrival {
         Outcome::Fail | Outcome::Unsupported => Some("connect_refused"),
     };
     Arrival {
-        received_at: due + 100 + index as i64,
+        received_at: ts(due + 100 + index as i64),
         region_id: region(index),
         revision: 1,
         step: SlotReport::Check(CheckReport {
             slot: FIRST_SLOT + slot,
             confirmation: None,
-            started_at: due + 10,
+            started_at: ts(due + 10),
             outcome,
             reason: reason.map(str::to_owned),
             message: None,
             failure: None,
         }),
-        through: Through::Said(due),
+        through: Through::Said(ts(due)),
     }
 }
 
@@ -115,7 +117,7 @@ fn story(lines: [&str; 3]) -> Vec<Arrival> {
 
 fn outages(lines: [&str; 3], policy: serde_json::Value) -> Vec<Outage> {
     let proposed = spec(policy);
-    run(&history(story(lines)), ReplayPolicy::By(&proposed), GROUP_WAIT_MS, i64::MAX)
+    run(&history(story(lines)), ReplayPolicy::By(&proposed), ms(GROUP_WAIT_MS), Timestamp::MAX)
 }
 
 fn due(slot: i64) -> i64 {
@@ -127,12 +129,12 @@ fn an_outage_is_one_page_after_the_group_wait_and_one_word_when_it_is_over() {
     let found = outages(["..xxxx...", "..xxxx...", "..xxxx..."], json!({}));
     let [outage] = found.as_slice() else { panic!("{found:?}") };
     assert_eq!((outage.verdict, outage.scope), (Verdict::Down, Scope::Global));
-    assert_eq!(outage.first_failed_at, due(2) + 10);
-    assert_eq!(outage.opened_at, due(3) + 100, "quietly, with the first region");
-    assert_eq!(outage.paged_at(), Some(due(3) + 101 + GROUP_WAIT_MS), "the second region");
+    assert_eq!(outage.first_failed_at, ts(due(2) + 10));
+    assert_eq!(outage.opened_at, ts(due(3) + 100), "quietly, with the first region");
+    assert_eq!(outage.paged_at(), Some(ts(due(3) + 101 + GROUP_WAIT_MS)), "the second region");
     assert_eq!(outage.pages.len(), 2);
-    assert_eq!(outage.pages[1].at, due(7) + 102, "two successes of every region");
-    assert_eq!(outage.resolved_at, Some(due(7) + 102));
+    assert_eq!(outage.pages[1].at, ts(due(7) + 102), "two successes of every region");
+    assert_eq!(outage.resolved_at, Some(ts(due(7) + 102)));
     assert_eq!(outage.regions, REGIONS);
 }
 
@@ -146,7 +148,7 @@ fn policy_decides_who_is_notified() {
     assert_eq!(pages(json!({ "quorum": "all" })), [false]);
     assert_eq!(pages(json!({ "fail_after": 3 })), [] as [bool; 0]);
     let quick = outages(blip, json!({ "fail_after": 1 }));
-    assert_eq!(quick[0].paged_at(), Some(due(2) + 101 + GROUP_WAIT_MS));
+    assert_eq!(quick[0].paged_at(), Some(ts(due(2) + 101 + GROUP_WAIT_MS)));
 }
 
 #[test]
@@ -164,13 +166,13 @@ fn what_came_too_late_is_history() {
     for slot in 4..8 {
         for index in 0..3 {
             let mut late = seen(index, slot, Outcome::Fail);
-            late.received_at = due(11) + 5_000;
+            late.received_at = ts(due(11) + 5_000);
             arrivals.push(late);
         }
     }
     arrivals.sort_by_key(|arrival| arrival.received_at);
     let proposed = spec(json!({ "fail_after": 1 }));
-    assert!(run(&history(arrivals), ReplayPolicy::By(&proposed), 0, i64::MAX).is_empty());
+    assert!(run(&history(arrivals), ReplayPolicy::By(&proposed), ms(0), Timestamp::MAX).is_empty());
 }
 
 #[test]
@@ -179,10 +181,15 @@ fn a_monitor_that_is_disabled_ends_its_incident() {
     let mut off = spec(json!({}));
     off.enabled = false;
     let created_at = due(5) + 5_000;
-    past.revisions.push(Revision { number: 2, spec: off, created_at, deleted: false });
+    past.revisions.push(Revision {
+        number: 2,
+        spec: off,
+        created_at: ts(created_at),
+        deleted: false,
+    });
     let present = spec(json!({}));
-    let found = run(&past, ReplayPolicy::By(&present), 0, i64::MAX);
-    assert_eq!(found[0].resolved_at, Some(created_at));
+    let found = run(&past, ReplayPolicy::By(&present), ms(0), Timestamp::MAX);
+    assert_eq!(found[0].resolved_at, Some(ts(created_at)));
     assert!(found[0].summary.contains("disabled"), "{}", found[0].summary);
 }
 
@@ -215,7 +222,7 @@ fn delays_count_from_the_first_failed_check_and_two_pages_of_one_outage_are_one(
     let compared: Vec<Compared> = compare(&proposed, &sent);
     assert_eq!(count(&compared, Difference::Same), 1);
     assert_eq!(count(&compared, Difference::Saved), 1, "{compared:?}");
-    assert_eq!(compared[0].other_delay_ms, Some(INTERVAL_MS + 91 + GROUP_WAIT_MS));
+    assert_eq!(compared[0].other_delay_ms, Some(ms(INTERVAL_MS + 91 + GROUP_WAIT_MS)));
     assert_eq!(compared[0].proposed_delay_ms, compared[0].other_delay_ms);
 }
 
@@ -226,11 +233,11 @@ fn a_report_says_what_it_cannot_know() {
     let question = Question {
         proposed: present.clone(),
         present,
-        from: BEGIN,
-        until: due(10),
-        group_wait_ms: GROUP_WAIT_MS,
+        from: ts(BEGIN),
+        until: ts(due(10)),
+        group_wait_ms: ms(GROUP_WAIT_MS),
     };
-    let read = Read { results: 8, undated: 2, first_at: Some(BEGIN), ..Read::default() };
+    let read = Read { results: 8, undated: 2, first_at: Some(ts(BEGIN)), ..Read::default() };
     let answer = report(&question, &past, Vec::new(), read);
     let said = answer.unknown.join("\n");
     for words in ["from us.", "confirmation", "Silences", "2 results without a known time"] {
@@ -245,15 +252,15 @@ fn marks_and_forgotten_batches_keep_an_agent_fresh() {
     let late = due(60);
     let marks = (0..3).map(|index| Mark {
         agent_id: format!("agent-{index}"),
-        received_at: late,
-        through: late,
+        received_at: ts(late),
+        through: ts(late),
     });
     let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
-    replay.go_through(late);
+    replay.go_through(ts(late));
     assert_eq!(replay.evaluation().unwrap().silent, 3);
     past.marks = marks.collect();
     let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
-    replay.go_through(late);
+    replay.go_through(ts(late));
     assert_eq!(replay.evaluation().unwrap().up, 3);
 }
 
@@ -318,7 +325,7 @@ fn a_target_that_flaps_is_one_outage_that_settles() {
     let found = outages([&signs, &signs, &signs], steady);
     assert_eq!(found.len(), 2, "the fourth turn is held: {found:?}");
     let over = found[1].resolved_at.unwrap();
-    assert_eq!(over, due(21) + 102 + 300_000, "well for five minutes without a break");
+    assert_eq!(over, ts(due(21) + 102 + 300_000), "well for five minutes without a break");
     let never = outages([&signs, &signs, &signs], json!({ "flap": { "changes": 0 } }));
     assert_eq!(never.len(), 5);
 }
@@ -329,5 +336,5 @@ fn delayed_resolution_keeps_waiting_without_data() {
     let rule = json!({ "flap": { "changes": 2, "within": "30m", "settle": "1m" } });
     let found = outages([&signs, &signs, &signs], rule);
     assert_eq!(found.len(), 1);
-    assert!(found[0].resolved_at.is_some_and(|at| at <= due(9) + 102 + 60_000), "{found:?}");
+    assert!(found[0].resolved_at.is_some_and(|at| at <= ts(due(9) + 102 + 60_000)), "{found:?}");
 }

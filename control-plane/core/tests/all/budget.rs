@@ -1,11 +1,13 @@
 //! Uptime and budget equal a calculation second by second, across clock changes and month ends.
 
+use crate::units::ts;
 use crate::uptime::any_verdict;
 use hyperverge_control_core::calendar::Calendar;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::objective::{
     Budget, MemberPast, ObjectivePast, ObjectiveSpec, ObjectiveStatus,
 };
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::uptime::{CorrectionKind, ManualCorrection, MonitorPast, Timeline};
 use hyperverge_protocol::date::parse_rfc3339;
 use proptest::collection::{btree_map, vec};
@@ -72,7 +74,7 @@ impl History {
     }
 
     fn member(&self, origin: i64) -> MemberPast {
-        let ms = |second: usize| origin + second as i64 * 1_000;
+        let ms = |second: usize| ts(origin + second as i64 * 1_000);
         let time = |span: &Range<usize>| ms(span.start)..ms(span.end);
         let changes = Vec::from_iter(self.verdicts.iter().map(|(at, it)| (ms(*at), *it)));
         let kinds =
@@ -109,9 +111,11 @@ proptest! {
         let now = origin + second as i64 * 1_000;
         let spec: ObjectiveSpec = serde_json::from_value(json!({ "name": "o", "target": target,
             "window": window, "time_zone": zone, "count_maintenance": counts_maintenance })).unwrap();
-        let parts = Vec::from_iter(histories.iter().map(|it| ObjectivePast::of(&spec, it.member(origin), now)));
+        let parts = Vec::from_iter(
+            histories.iter().map(|it| ObjectivePast::of(&spec, it.member(origin), ts(now))),
+        );
         let timeline = ObjectivePast::worst(&parts).corrected;
-        let budget = Budget::of(&timeline, spec.target, &spec.range(now), now);
+        let budget = Budget::of(&timeline, spec.target, &spec.range(ts(now)), ts(now));
 
         let all = Vec::from_iter(histories.iter().map(|it| it.seconds(counts_maintenance)));
         let (first, future) = if is_rolling { (second - 7 * DAY, 0) } else { (DAY, before_end as i64) };
@@ -121,27 +125,42 @@ proptest! {
         }
         let (good, bad) = (counts[3] + counts[4], counts[6]);
         let allowed_ms = (good + bad + future) * (100 - target) * 10;
-        prop_assert_eq!((budget.time.down, budget.time.unknown), (bad * 1_000, (counts[1] + counts[5]) * 1_000));
+        prop_assert_eq!(
+            (budget.time.down, budget.time.unknown),
+            (TimeDelta::from_secs(bad), TimeDelta::from_secs(counts[1] + counts[5]))
+        );
         prop_assert_eq!(budget.time.uptime(), (good * 1_000_000).checked_div(good + bad).map(|it| it as f64 / 1e6));
         prop_assert_eq!(budget.allowed_ms, allowed_ms as f64);
         prop_assert_eq!(budget.status() == ObjectiveStatus::Met, good + bad > 0 && bad * 1_000 <= allowed_ms);
         let left = (good + bad > 0).then(|| ((allowed_ms - bad * 1_000) * 1_000_000).div_euclid(allowed_ms) as f64 / 1e6);
         prop_assert_eq!(budget.left(), left);
-        prop_assert_eq!(budget.curve(&timeline, &(spec.range(now).start..now)).pop(), Some(left));
+        prop_assert_eq!(
+            budget.curve(&timeline, &(spec.range(ts(now)).start..ts(now))).pop(),
+            Some(left)
+        );
     }
 }
 
 #[test]
 fn month_and_its_days_follow_the_clock() {
     for (zone, start, minutes) in MONTHS {
-        let start = parse_rfc3339(start).unwrap();
-        let month = start..start + minutes as i64 * 60_000;
+        let start = ts(parse_rfc3339(start).unwrap());
+        let month = start..start + TimeDelta::from_mins(minutes as i64);
         let spec = json!({ "name": "o", "target": 99, "window": "month", "time_zone": zone });
         let spec: ObjectiveSpec = serde_json::from_value(spec).unwrap();
-        assert_eq!([spec.range(start), spec.range(month.end - 1)], [month.clone(), month.clone()]);
-        assert_eq!((spec.range(start - 1).end, spec.range(month.end).start), (start, month.end));
+        assert_eq!(
+            [spec.range(start), spec.range(month.end - TimeDelta::MILLISECOND)],
+            [month.clone(), month.clone()]
+        );
+        assert_eq!(
+            (spec.range(start - TimeDelta::MILLISECOND).end, spec.range(month.end).start),
+            (start, month.end)
+        );
         let days = Calendar::new(Some(zone)).days(&month);
         assert_eq!(days.len(), (minutes + 60) / 1_440, "{zone}");
-        assert_eq!(days.iter().map(|day| day.end - day.start).sum::<i64>(), month.end - start);
+        assert_eq!(
+            days.iter().map(|day| day.end - day.start).sum::<TimeDelta>(),
+            month.end - start
+        );
     }
 }

@@ -1,34 +1,36 @@
 //! Which time is slow, and which bad time wakes people.
 
+use crate::units::{ms, ts, us};
 use hyperverge_control_core::latency::Timing;
 use hyperverge_control_core::objective::slow::{SlowPolicy, SlowRule};
 use hyperverge_control_core::objective::{MemberPast, ObjectivePast, ObjectiveSpec};
 use hyperverge_control_core::severity::Severity::{self, Critical, Warning};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{OutageIncident, State, Timeline};
 use serde_json::json;
 use std::ops::Range;
 
-const MINUTE: i64 = 60_000;
-const NOW: i64 = 100_000 * MINUTE;
+const MINUTE: TimeDelta = TimeDelta::from_mins(1);
+const NOW: Timestamp = Timestamp::from_millis(100_000 * MINUTE.as_millis());
 
 /// Each region checks once a minute: `.` fast, `s` slow, `x` failed, and a space not at all.
 /// Returns the minutes of streaks, of scattered slow checks, and of fast ones.
 fn slow_minutes(regions: &[&str]) -> (i64, i64, i64) {
     let spec = json!({ "name": "m", "target": "https://example.com/", "interval": "1m" });
     let rule = SlowRule::new(
-        300,
-        vec![SlowPolicy::of(&serde_json::from_value(spec).expect("a monitor"), 0)],
+        ms(300),
+        vec![SlowPolicy::of(&serde_json::from_value(spec).expect("a monitor"), ts(0))],
     )
     .expect("a rule");
     let region = |checks: &&str| {
         let made = checks.chars().zip(0..).filter(|(check, _)| *check != ' ');
         let timings = made.map(|(check, minute)| {
             let duration_us = (check != 'x').then_some(300_000 + i64::from(check == 's'));
-            Timing { due_at: minute * MINUTE, duration_us }
+            Timing { due_at: ts(0) + minute * MINUTE, duration_us: duration_us.map(us) }
         });
         rule.region(&Vec::from_iter(timings), NOW)
     };
-    let time = rule.monitor(regions.iter().map(region).collect(), &(0..NOW)).spent(0..NOW);
+    let time = rule.monitor(regions.iter().map(region).collect(), &(ts(0)..NOW)).spent(ts(0)..NOW);
     (time.down / MINUTE, time.degraded / MINUTE, time.up / MINUTE)
 }
 
@@ -58,15 +60,15 @@ fn few_scattered_slow_checks_use_budget_and_wake_nobody() {
         let times = Vec::from_iter(
             (1..=checks).map(|it| NOW - 2 * it * MINUTE..NOW - (2 * it - 1) * MINUTE),
         );
-        let record = Timeline::from_iter([(0, State::Up)]);
+        let record = Timeline::from_iter([(ts(0), State::Up)]);
         let mut member = MemberPast {
             slow: Some(record.covered(&times, State::Degraded)),
             ..MemberPast::default()
         };
-        member.selected.push(0..NOW);
+        member.selected.push(ts(0)..NOW);
         member.past.record = record;
         let past = ObjectivePast::of(&spec, member, NOW);
-        assert_eq!(past.corrected.spent(0..NOW).down, checks * MINUTE);
+        assert_eq!(past.corrected.spent(ts(0)..NOW).down, checks * MINUTE);
         assert_eq!(past.recent.burn(spec.target, NOW).map(|burn| burn.rule.severity), alert);
     }
 }
@@ -76,9 +78,11 @@ fn alert(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option
     let spec: ObjectiveSpec =
         serde_json::from_value(json!({ "name": "o", "target": 99.9 })).expect("an objective");
     let times = Vec::from_iter(
-        outages.iter().map(|(ago, s)| NOW - ago * MINUTE - s * 1_000..NOW - ago * MINUTE),
+        outages
+            .iter()
+            .map(|&(ago, s)| NOW - ago * MINUTE - TimeDelta::from_secs(s)..NOW - ago * MINUTE),
     );
-    let incident = |time: &Range<i64>| OutageIncident {
+    let incident = |time: &Range<Timestamp>| OutageIncident {
         id: Default::default(),
         time: time.clone(),
         acknowledged_at: None,
@@ -89,8 +93,8 @@ fn alert(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option
     };
     let mut member =
         MemberPast { incidents: times.iter().map(incident).collect(), ..MemberPast::default() };
-    member.selected.push(0..NOW);
-    member.past.record = Timeline::from_iter([(0, State::Up)]).covered(&times, State::Down);
+    member.selected.push(ts(0)..NOW);
+    member.past.record = Timeline::from_iter([(ts(0), State::Up)]).covered(&times, State::Down);
     member.suppressed.extend(times.into_iter().filter(|_| is_silenced));
     ObjectivePast::of(&spec, member, NOW)
         .recent

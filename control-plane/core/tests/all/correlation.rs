@@ -1,17 +1,20 @@
 //! Streaks, views and votes.
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{Slots, seat_names};
 use hyperverge_control_core::correlation::{
     CheckReport, ConfirmationMark, MonitorRegion, Newest, RegionAssignment, RegionState,
     RegionView, Scope, SlotReport, StateRow, StreakCounter, Taken, Thresholds, Verdict, evaluate,
     view,
 };
+use hyperverge_control_core::ids::ConfirmationId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 use proptest::prelude::*;
-use uuid::Uuid;
 
-const POLICY: Thresholds = Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: 90_000 };
+const POLICY: Thresholds =
+    Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: TimeDelta::from_secs(90) };
 const STEP_MS: i64 = 10_000;
 
 fn sight(slot: i64, outcome: Outcome) -> SlotReport {
@@ -25,7 +28,7 @@ fn sight(slot: i64, outcome: Outcome) -> SlotReport {
     SlotReport::Check(CheckReport {
         slot,
         confirmation: None,
-        started_at: slot * STEP_MS,
+        started_at: ts(slot * STEP_MS),
         outcome,
         reason: reason.map(str::to_owned),
         message: None,
@@ -35,12 +38,12 @@ fn sight(slot: i64, outcome: Outcome) -> SlotReport {
 
 /// The states after each of `outcomes`, one slot apart, of a region that was steadily up.
 fn states(outcomes: &[Outcome]) -> Vec<RegionState> {
-    let newest = Newest { slot: 99, started_at: 99 * STEP_MS };
+    let newest = Newest { slot: 99, started_at: ts(99 * STEP_MS) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
     (100..)
         .zip(outcomes)
         .map(|(slot, outcome)| {
-            assert_eq!(track.step(&sight(slot, *outcome), slot * STEP_MS), Taken::Counted);
+            assert_eq!(track.step(&sight(slot, *outcome), ts(slot * STEP_MS)), Taken::Counted);
             track.clone().into_row().map_or(RegionState::Up, |row| row.state)
         })
         .collect()
@@ -69,79 +72,79 @@ fn streaks_move_a_region_and_anything_else_breaks_them() {
 #[test]
 fn a_fresh_monitor_is_up_with_one_success_and_down_only_with_a_streak() {
     let mut track = StreakCounter::new(1, POLICY, None, None);
-    track.step(&sight(5, Outcome::Fail), 50_000);
+    track.step(&sight(5, Outcome::Fail), ts(50_000));
     let row = track.clone().into_row().unwrap();
     assert_eq!((row.state, row.failures), (RegionState::Unknown, 1));
-    track.step(&sight(6, Outcome::Fail), 60_000);
+    track.step(&sight(6, Outcome::Fail), ts(60_000));
     let row = track.into_row().unwrap();
-    assert_eq!((row.state, row.since), (RegionState::Down, Some(50_000)));
+    assert_eq!((row.state, row.since), (RegionState::Down, Some(ts(50_000))));
 
     let mut track = StreakCounter::new(1, POLICY, None, None);
-    track.step(&sight(5, Outcome::Ok), 50_000);
+    track.step(&sight(5, Outcome::Ok), ts(50_000));
     assert_eq!(track.clone().into_row(), None);
-    track.step(&sight(6, Outcome::Fail), 60_000);
+    track.step(&sight(6, Outcome::Fail), ts(60_000));
     assert_eq!(track.into_row().unwrap().state, RegionState::Up);
 }
 
 #[test]
 fn late_and_disordered_steps_are_history() {
-    let newest = Newest { slot: 10, started_at: 100_000 };
+    let newest = Newest { slot: 10, started_at: ts(100_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    assert_eq!(track.step(&sight(10, Outcome::Fail), 100_000), Taken::History);
-    assert_eq!(track.step(&sight(9, Outcome::Fail), 100_000), Taken::History);
-    assert_eq!(track.step(&sight(11, Outcome::Fail), 710_001), Taken::History);
+    assert_eq!(track.step(&sight(10, Outcome::Fail), ts(100_000)), Taken::History);
+    assert_eq!(track.step(&sight(9, Outcome::Fail), ts(100_000)), Taken::History);
+    assert_eq!(track.step(&sight(11, Outcome::Fail), ts(710_001)), Taken::History);
     assert_eq!(track.clone().into_row(), None);
-    assert_eq!(track.step(&sight(11, Outcome::Fail), 710_000), Taken::Counted);
+    assert_eq!(track.step(&sight(11, Outcome::Fail), ts(710_000)), Taken::Counted);
 }
 
 #[test]
 fn confirmation_checks_count_once_and_take_no_slot() {
     let confirmation = |id: u128, index, started_at, outcome| {
         let SlotReport::Check(sight) = sight(10, outcome) else { unreachable!() };
-        let confirmation = Some(ConfirmationMark { id: Uuid::from_u128(id), index });
+        let confirmation = Some(ConfirmationMark { id: ConfirmationId::from_u128(id), index });
         SlotReport::Check(CheckReport { confirmation, started_at, ..sight })
     };
-    let newest = Newest { slot: 10, started_at: 100_000 };
+    let newest = Newest { slot: 10, started_at: ts(100_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    let step = |track: &mut StreakCounter, step: SlotReport| track.step(&step, 115_000);
+    let step = |track: &mut StreakCounter, step: SlotReport| track.step(&step, ts(115_000));
     let fail = Outcome::Fail;
     assert_eq!(
-        step(&mut track, confirmation(1, 1, 99_999, fail)),
+        step(&mut track, confirmation(1, 1, ts(99_999), fail)),
         Taken::History,
         "asked before it"
     );
-    assert_eq!(step(&mut track, confirmation(1, 1, 102_000, fail)), Taken::Counted);
+    assert_eq!(step(&mut track, confirmation(1, 1, ts(102_000), fail)), Taken::Counted);
     assert_eq!(
-        step(&mut track, confirmation(1, 1, 103_000, fail)),
+        step(&mut track, confirmation(1, 1, ts(103_000), fail)),
         Taken::History,
         "a second copy"
     );
     assert_eq!(track.clone().into_row().unwrap().state, RegionState::Up);
-    assert_eq!(step(&mut track, confirmation(1, 2, 103_000, fail)), Taken::Counted);
+    assert_eq!(step(&mut track, confirmation(1, 2, ts(103_000), fail)), Taken::Counted);
     let row = track.clone().into_row().unwrap();
-    assert_eq!((row.state, row.since), (RegionState::Down, Some(102_000)));
-    assert_eq!((row.newest_slot, row.newest_at), (10, Some(103_000)));
-    assert_eq!(step(&mut track, confirmation(2, 1, 104_000, Outcome::Ok)), Taken::Counted);
+    assert_eq!((row.state, row.since), (RegionState::Down, Some(ts(102_000))));
+    assert_eq!((row.newest_slot, row.newest_at), (10, Some(ts(103_000))));
+    assert_eq!(step(&mut track, confirmation(2, 1, ts(104_000), Outcome::Ok)), Taken::Counted);
     // The slot's own check comes after bursts that ran while its predecessor was newest.
     assert_eq!(step(&mut track, sight(11, Outcome::Ok)), Taken::Counted);
     assert_eq!(track.into_row().unwrap().state, RegionState::Up);
     let mut steady = StreakCounter::new(1, POLICY, None, Some(newest));
-    assert_eq!(step(&mut steady, confirmation(1, 1, 102_000, Outcome::Ok)), Taken::Counted);
+    assert_eq!(step(&mut steady, confirmation(1, 1, ts(102_000), Outcome::Ok)), Taken::Counted);
     assert_eq!(steady.into_row(), None, "steady success writes no row");
 }
 
 #[test]
 fn what_comes_together_counts_in_the_order_of_its_starts() {
     let SlotReport::Check(own) = sight(11, Outcome::Ok) else { unreachable!() };
-    let own = CheckReport { started_at: 110_400, ..own };
-    let confirmation = Some(ConfirmationMark { id: Uuid::from_u128(1), index: 2 });
-    let asked = CheckReport { confirmation, started_at: 110_300, ..own.clone() };
+    let own = CheckReport { started_at: ts(110_400), ..own };
+    let confirmation = Some(ConfirmationMark { id: ConfirmationId::from_u128(1), index: 2 });
+    let asked = CheckReport { confirmation, started_at: ts(110_300), ..own.clone() };
     // The slot was due before both, and its own check began after the burst's.
     let mut steps = [SlotReport::Check(own), SlotReport::Check(asked)];
     steps.sort_by_key(SlotReport::order);
-    let newest = Newest { slot: 10, started_at: 100_000 };
+    let newest = Newest { slot: 10, started_at: ts(100_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    let all: Vec<_> = steps.iter().map(|step| track.step(step, 111_000)).collect();
+    let all: Vec<_> = steps.iter().map(|step| track.step(step, ts(111_000))).collect();
     assert_eq!(all, [Taken::Counted; 2]);
 }
 
@@ -153,38 +156,38 @@ fn a_gap_or_another_revision_ends_a_streak() {
         since: None,
         failures: 1,
         successes: 0,
-        streak_began: Some(100_000),
+        streak_began: Some(ts(100_000)),
         newest_slot: 10,
         newest_at: None,
         broken_at: None,
         confirmation: None,
-        observed_at: Some(100_000),
+        observed_at: Some(ts(100_000)),
         reason: Some("connect_refused".into()),
         message: None,
         failure: None,
     };
     let mut near = StreakCounter::new(1, POLICY, Some(row.clone()), None);
-    near.step(&sight(19, Outcome::Fail), 190_000);
+    near.step(&sight(19, Outcome::Fail), ts(190_000));
     assert_eq!(near.into_row().unwrap().state, RegionState::Down);
     let mut far = StreakCounter::new(1, POLICY, Some(row.clone()), None);
-    far.step(&sight(20, Outcome::Fail), 200_000);
+    far.step(&sight(20, Outcome::Fail), ts(200_000));
     let after = far.into_row().unwrap();
     assert_eq!((after.state, after.failures), (RegionState::Unknown, 1));
     let mut other = StreakCounter::new(2, POLICY, Some(row), None);
-    other.step(&sight(11, Outcome::Fail), 110_000);
+    other.step(&sight(11, Outcome::Fail), ts(110_000));
     assert_eq!(other.into_row().unwrap().failures, 1);
 }
 
 #[test]
 fn a_recovered_region_keeps_its_row_for_one_more_success() {
-    let newest = Newest { slot: 1, started_at: 10_000 };
+    let newest = Newest { slot: 1, started_at: ts(10_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
     for (slot, outcome) in (2..).zip([Outcome::Fail, Outcome::Fail, Outcome::Ok, Outcome::Ok]) {
-        track.step(&sight(slot, outcome), slot * STEP_MS);
+        track.step(&sight(slot, outcome), ts(slot * STEP_MS));
     }
     let row = track.clone().into_row().unwrap();
-    assert_eq!((row.state, row.since, row.reason), (RegionState::Up, Some(40_000), None));
-    track.step(&sight(6, Outcome::Ok), 60_000);
+    assert_eq!((row.state, row.since, row.reason), (RegionState::Up, Some(ts(40_000)), None));
+    track.step(&sight(6, Outcome::Ok), ts(60_000));
     assert_eq!(track.into_row(), None);
 }
 
@@ -195,9 +198,9 @@ fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> MonitorRegion {
         held: Some(RegionAssignment {
             revision: 1,
             first_slot: 10,
-            slots: Slots { anchor_ms: 0, interval_ms: STEP_MS, first_due_ms: None },
+            slots: Slots { anchor_ms: ts(0), interval_ms: ms(STEP_MS), first_due_ms: None },
             predecessor_through: None,
-            complete_through,
+            complete_through: complete_through.map(ts),
             distrusted: false,
         }),
         row,
@@ -208,7 +211,7 @@ fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> MonitorRegion {
 }
 
 fn judged(seat: &MonitorRegion, now: i64) -> (RegionState, Option<String>) {
-    let view = view(seat, POLICY.stale_after_ms, now);
+    let view = view(seat, POLICY.stale_after_ms, ts(now));
     (view.state, view.reason)
 }
 
@@ -223,7 +226,7 @@ fn nobody_looked_is_never_up() {
     assert_eq!(judged(&seat(Some(100_000), None), 190_001), unknown("silent"));
     // A successor's first slot is not due yet, but the agent before had looked.
     let mut handed = seat(Some(99_999), None);
-    handed.held.as_mut().unwrap().predecessor_through = Some(95_000);
+    handed.held.as_mut().unwrap().predecessor_through = Some(ts(95_000));
     assert_eq!(judged(&handed, 100_000), (RegionState::Up, None));
     assert_eq!(judged(&handed, 185_001), unknown("silent"));
 }
@@ -237,14 +240,15 @@ fn what_a_clock_that_was_set_back_dated_later_than_now_says_nothing() {
 
 #[test]
 fn missed_slots_make_a_region_unknown_once_the_last_look_is_stale() {
-    let newest = Newest { slot: 10, started_at: 100_000 };
+    let newest = Newest { slot: 10, started_at: ts(100_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    track.step(&SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() }, 250_000);
+    track
+        .step(&SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() }, ts(250_000));
     let row = track.clone().into_row();
     let at = |now| judged(&seat(Some(now), row.clone()), now);
     assert_eq!(at(190_000), (RegionState::Up, None));
     assert_eq!(at(190_001), (RegionState::Unknown, Some("missed".into())));
-    track.step(&sight(26, Outcome::Ok), 260_000);
+    track.step(&sight(26, Outcome::Ok), ts(260_000));
     let row = track.into_row();
     assert_eq!(judged(&seat(Some(260_000), row), 260_000).0, RegionState::Up);
 }
@@ -260,15 +264,8 @@ fn seats_are_what_the_specification_names() {
 
 fn region(state: RegionState, since: Option<i64>) -> RegionView {
     let reason = (state == RegionState::Down).then(|| "status".to_owned());
-    RegionView {
-        region: "r".into(),
-        region_id: None,
-        state,
-        since,
-        reason,
-        message: None,
-        failure: None,
-    }
+    RegionView { region: "r".into(), region_id: None, state, since: since.map(ts), reason, message: None,
+        failure: None }
 }
 
 #[test]
@@ -294,13 +291,17 @@ fn verdicts_scopes_and_when_they_began() {
         assert_eq!((judged.verdict, judged.scope), (verdict, scope), "{states:?}");
     }
     let began = [region(D, Some(30)), region(D, Some(10)), region(D, Some(20))];
-    assert_eq!(evaluate(began.to_vec(), Quorum::Majority).since, Some(20));
+    assert_eq!(evaluate(began.to_vec(), Quorum::Majority).since, Some(ts(20)));
     let dark = [U, U, O, D].map(|state| region(state, (state != O).then_some(10)));
     let mut dark = dark.to_vec();
-    (dark[0].since, dark[1].since) = (Some(30), Some(20));
-    assert_eq!(evaluate(dark, Quorum::Majority).since, Some(30), "two silent and one down of 3");
+    (dark[0].since, dark[1].since) = (Some(ts(30)), Some(ts(20)));
+    assert_eq!(
+        evaluate(dark, Quorum::Majority).since,
+        Some(ts(30)),
+        "two silent and one down of 3"
+    );
     let back = [region(D, Some(5)), region(O, Some(70)), region(O, None)];
-    assert_eq!(evaluate(back.to_vec(), Quorum::Majority).since, Some(70));
+    assert_eq!(evaluate(back.to_vec(), Quorum::Majority).since, Some(ts(70)));
 }
 
 #[test]
@@ -347,15 +348,15 @@ fn quorum_above_the_regions_is_not_lowered() {
 #[test]
 fn what_casts_no_vote_does_not_say_why_a_region_is_down() {
     use Outcome::{Fail, Policy};
-    let newest = Newest { slot: 99, started_at: 99 * STEP_MS };
+    let newest = Newest { slot: 99, started_at: ts(99 * STEP_MS) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
     for (slot, outcome) in (100..).zip([Fail, Fail, Policy]) {
-        track.step(&sight(slot, outcome), slot * STEP_MS);
+        track.step(&sight(slot, outcome), ts(slot * STEP_MS));
     }
     let now = 102 * STEP_MS;
     let mut seat = seat(Some(now), track.into_row());
     seat.held.as_mut().unwrap().first_slot = 90;
-    let seen = view(&seat, POLICY.stale_after_ms, now);
+    let seen = view(&seat, POLICY.stale_after_ms, ts(now));
     assert_eq!((seen.state, seen.reason, seen.message), (RegionState::Down, None, None));
 }
 
@@ -408,11 +409,11 @@ proptest! {
     fn down_means_a_streak_of_failures_and_counters_exclude_each_other(
         outcomes in proptest::collection::vec(any_outcome(), 1..60), fail_after in 1u32..5, recover_after in 1u32..5,
     ) {
-        let policy = Thresholds { fail_after, recover_after, stale_after_ms: 90_000 };
+        let policy = Thresholds { fail_after, recover_after, stale_after_ms: ms(90_000) };
         let mut track = StreakCounter::new(1, policy, None, None);
         let mut before = RegionState::Unknown;
         for (slot, outcome) in (1i64..).zip(&outcomes) {
-            track.step(&sight(slot, *outcome), slot * STEP_MS);
+            track.step(&sight(slot, *outcome), ts(slot * STEP_MS));
             let row = track.clone().into_row();
             let state = row.as_ref().map_or(RegionState::Up, |row| row.state);
             if let Some(row) = &row { prop_assert!(row.failures == 0 || row.successes == 0); }
@@ -437,10 +438,10 @@ proptest! {
     ) {
         let steps: Vec<_> = (1i64..).zip(&outcomes).map(|(slot, outcome)| sight(slot, *outcome)).collect();
         let mut track = StreakCounter::new(1, POLICY, None, None);
-        for step in &steps { track.step(step, 300_000); }
+        for step in &steps { track.step(step, ts(300_000)); }
         let row = track.clone().into_row();
         for index in again {
-            prop_assert_eq!(track.step(&steps[index % steps.len()], 300_000), Taken::History);
+            prop_assert_eq!(track.step(&steps[index % steps.len()], ts(300_000)), Taken::History);
         }
         prop_assert_eq!(track.into_row(), row);
     }

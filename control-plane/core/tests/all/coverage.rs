@@ -1,5 +1,6 @@
 //! Maintenance applies by the names and labels of its time.
 
+use crate::units::ts;
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::coverage::{Coverage, Identity, covered};
 use hyperverge_control_core::notification::name_changes::{NameChanges, rename_in};
@@ -9,7 +10,11 @@ use proptest::prelude::*;
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 fn identity(since: i64, name: &str, rack: &str) -> Identity {
-    Identity { since, name: name.into(), labels: [("rack".to_owned(), rack.to_owned())].into() }
+    Identity {
+        since: ts(since),
+        name: name.into(),
+        labels: [("rack".to_owned(), rack.to_owned())].into(),
+    }
 }
 
 fn names(names: &[&str]) -> Vec<String> {
@@ -19,11 +24,16 @@ fn names(names: &[&str]) -> Vec<String> {
 #[test]
 fn label_counts_only_while_the_monitor_had_it() {
     let matchers = Matchers { labels: identity(0, "", "b4").labels, monitors: Vec::new() };
-    let coverage = Coverage::of(&matchers, &NameChanges::default(), &[10..40, 60..90], &(0..80));
+    let coverage = Coverage::of(
+        &matchers,
+        &NameChanges::default(),
+        &[ts(10)..ts(40), ts(60)..ts(90)],
+        &(ts(0)..ts(80)),
+    );
     let left = [identity(0, "a", "b4"), identity(70, "a", "c1")];
-    assert_eq!(covered(&coverage, &left), [10..40, 60..70]);
+    assert_eq!(covered(&coverage, &left), [ts(10)..ts(40), ts(60)..ts(70)]);
     let came = [identity(0, "a", "c1"), identity(30, "a", "b4")];
-    assert_eq!(covered(&coverage, &came), [30..40, 60..80]);
+    assert_eq!(covered(&coverage, &came), [ts(30)..ts(40), ts(60)..ts(80)]);
 }
 
 #[test]
@@ -37,8 +47,8 @@ fn rename_does_not_repeat_a_name() {
 #[test]
 fn successor_follows_several_renames() {
     let mut changes = NameChanges::default();
-    changes.record(&names(&["a", "x"]), &names(&["b", "x"]), 1);
-    changes.record(&names(&["b", "x"]), &names(&["c", "x"]), 2);
+    changes.record(&names(&["a", "x"]), &names(&["b", "x"]), ts(1));
+    changes.record(&names(&["b", "x"]), &names(&["c", "x"]), ts(2));
     assert_eq!(["a", "b", "x"].map(|name| changes.successor(name)), ["c", "c", "x"]);
 }
 
@@ -62,7 +72,7 @@ proptest! {
                 }
                 let before = matchers.monitors.clone();
                 rename_in(&mut matchers.monitors, present[monitor], NAMES[name]);
-                changes.record(&before, &matchers.monitors, now);
+                changes.record(&before, &matchers.monitors, ts(now));
                 present[monitor] = NAMES[name];
                 identities[monitor].push(identity(now, NAMES[name], ""));
             }
@@ -72,9 +82,13 @@ proptest! {
                 }
             }
         }
-        let coverage = Coverage::of(&matchers, &changes, &[0..8, 8..20], &(from..to));
+        let coverage =
+            Coverage::of(&matchers, &changes, &[ts(0)..ts(8), ts(8)..ts(20)], &(ts(from)..ts(to)));
         for (identities, truth) in identities.iter().zip(truth) {
-            let moments: Vec<i64> = covered(&coverage, identities).into_iter().flatten().collect();
+            let moments: Vec<i64> = covered(&coverage, identities)
+                .into_iter()
+                .flat_map(|range| range.start.as_millis()..range.end.as_millis())
+                .collect();
             prop_assert_eq!(moments, truth);
         }
     }

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::ms;
 use hyperverge_control_core::correlation::{
     Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
 };
@@ -9,18 +10,19 @@ use hyperverge_control_core::explain::{
     At, HeadlineInput, NoticeStands, NotificationState, Replayed, Stored, decided_again,
     incident_headline, votes, why_at,
 };
+use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_core::incident::{
     Change, Ending, Input, Open, OutagePhase, end, flap, fleet::region_offline, follow, plan,
 };
 use hyperverge_control_core::liveness::{self, SilentRegion};
 use hyperverge_control_core::notification::DeliveryState;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
-const NOW: i64 = 1_769_860_800_000;
+const NOW: Timestamp = Timestamp::from_millis(1_769_860_800_000);
 
 fn view(index: usize, state: RegionState) -> RegionView {
     let reason = match state {
@@ -30,9 +32,9 @@ fn view(index: usize, state: RegionState) -> RegionView {
     };
     RegionView {
         region: format!("region-{index}"),
-        region_id: Some(Uuid::from_u128(index as u128)),
+        region_id: Some(RegionId::from_u128(index as u128)),
         state,
-        since: Some(NOW - 60_000 - index as i64),
+        since: Some(NOW - ms(60_000) - ms(index as i64)),
         reason: reason.map(str::to_owned),
         message: None,
         failure: None,
@@ -49,7 +51,7 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         name: "shop".into(),
         open,
         evaluation: vote(states),
-        group_wait_ms: 5_000,
+        group_wait_ms: ms(5_000),
         labels: BTreeMap::new(),
         flap: flap::Rule::default(),
         turns: Vec::new(),
@@ -90,9 +92,9 @@ fn open(verdict: Verdict, scope: Scope, paged: bool) -> Open {
         scope,
         cause: Some("connect_refused".into()),
         regions: vec![view(0, RegionState::Down)],
-        started_at: NOW - 90_000,
-        opened_at: NOW - 60_000,
-        changed_at: NOW - 60_000,
+        started_at: NOW - ms(90_000),
+        opened_at: NOW - ms(60_000),
+        changed_at: NOW - ms(60_000),
         phase: OutagePhase::new(paged, None),
         flaps: false,
         widest_down: paged.then_some(scope),
@@ -118,12 +120,12 @@ proptest! {
         states in proptest::collection::vec(state(), 1..6),
         paged: bool, is_open: bool,
         scope in prop_oneof![Just(Scope::Local), Just(Scope::Regional), Just(Scope::Global)],
-        turns in proptest::collection::vec(NOW - 1_000_000..NOW, 0..6),
-        settle_until in proptest::option::of(NOW - 10..NOW + 10),
+        turns in proptest::collection::vec((-1_000_000..0i64).prop_map(|offset| NOW + ms(offset)), 0..6),
+        settle_until in proptest::option::of((-10..10i64).prop_map(|offset| NOW + ms(offset))),
     ) {
         let verdict = if paged { Verdict::Down } else { Verdict::Up };
         let mut asked = input(&states, is_open.then(|| open(verdict, scope, paged)));
-        asked.flap = flap::Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 };
+        asked.flap = flap::Rule { changes: 4, within_ms: ms(1_800_000), settle_ms: ms(600_000) };
         asked.turns = turns.into_iter().map(|at| flap::Turn { at, is_outage: true }).collect();
         asked.settle_until = settle_until;
         if let Some(change) = plan(&asked, NOW).change {
@@ -152,9 +154,9 @@ fn endings_and_silences_are_decided_again_too() {
 
     let agent = |id: &str, heard: i64| liveness::Agent {
         id: id.to_owned(),
-        region_id: Uuid::nil(),
-        last_heartbeat_at: Some(NOW - heard),
-        lost_at: Some(NOW - 30_000),
+        region_id: RegionId::nil(),
+        last_heartbeat_at: Some(NOW - ms(heard)),
+        lost_at: Some(NOW - ms(30_000)),
         barred: false,
         is_draining: false,
         is_ephemeral: false,
@@ -165,10 +167,10 @@ fn endings_and_silences_are_decided_again_too() {
     };
     let settings = liveness::Settings::default();
     let region = liveness::plan(&fleet, settings, NOW).silent.remove(0);
-    let change = follow(None, region_offline("shop", &region, 5_000, NOW), NOW).unwrap();
+    let change = follow(None, region_offline("shop", &region, ms(5_000), NOW), NOW).unwrap();
     // Of a region with more agents than are stored, those heard last are enough.
     for limit in [1, 2] {
-        let (part, left_out) = fleet.about(Uuid::nil(), limit);
+        let (part, left_out) = fleet.about(RegionId::nil(), limit);
         let asked = |silent: &SilentRegion| {
             json!({ "liveness": part, "settings": settings,
             "left_out": left_out, "silent": silent })
@@ -176,7 +178,7 @@ fn endings_and_silences_are_decided_again_too() {
         let kept = evidence(asked(&region), &change);
         let again = decided_again(&stored(&change, &kept));
         assert_eq!((again.result, left_out), (Replayed::Same, 2 - limit), "{:?}", again.with);
-        let other = SilentRegion { region_id: Uuid::max(), ..region.clone() };
+        let other = SilentRegion { region_id: RegionId::max(), ..region.clone() };
         let kept = evidence(asked(&other), &change);
         let again = decided_again(&stored(&change, &kept)).result;
         assert_eq!(again, if limit == 1 { Replayed::Unknown } else { Replayed::Different });
@@ -305,8 +307,8 @@ fn headline_describes_incident_in_one_sentence() {
     let notice = NoticeStands {
         channel: "on-call",
         state: DeliveryState::Delivered,
-        made_at: NOW + 5_000,
-        settled_at: Some(NOW + 6_000),
+        made_at: NOW + ms(5_000),
+        settled_at: Some(NOW + ms(6_000)),
         last_error: None,
         through: None,
         quiet: false,
@@ -319,7 +321,7 @@ fn headline_describes_incident_in_one_sentence() {
     };
     let mut input = HeadlineInput {
         summary: "shop is down in 3 of 3 regions: connection refused",
-        started_at: NOW - 20_000,
+        started_at: NOW - ms(20_000),
         opened_at: NOW,
         resolved_at: None,
         arithmetic: Some(vote(&[RegionState::Down; 3]).arithmetic()),
@@ -335,7 +337,7 @@ fn headline_describes_incident_in_one_sentence() {
         assert!(said.contains(words), "{words}: {said}");
     }
     let with = |settled_at| NoticeStands { through: Some("gateway"), settled_at, ..notice };
-    let notices = [with(Some(NOW + 6_000)), with(Some(NOW - 90_000))];
+    let notices = [with(Some(NOW + ms(6_000))), with(Some(NOW - ms(90_000)))];
     input.notices = &notices;
     let said = incident_headline(&input);
     assert!(said.contains("on-call was notified with gateway 26s after it began"), "{said}");

@@ -2,12 +2,13 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::ts;
 use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, RegionState};
 use hyperverge_control_core::failure_rate::{RateRule, RecentChecks};
+use hyperverge_control_core::ids::{ConfirmationId, RegionId};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Outcome, with_node};
 use std::ops::Range;
-use uuid::Uuid;
 
 const INTERVAL: i64 = 30_000;
 const MINUTE: i64 = 60_000;
@@ -31,7 +32,7 @@ impl Fleet {
                 "policy": {policy}}}"#
         );
         let spec = MonitorSpec::from_json(spec.as_bytes()).unwrap();
-        let rule = RateRule::new(&spec, &[0, 1, 2].map(|id| Some(Uuid::from_u128(id))))?;
+        let rule = RateRule::new(&spec, &[0, 1, 2].map(|id| Some(RegionId::from_u128(id))))?;
         Some(Self { rule, recent: RecentChecks::default(), confirmed_at: 0, changes: Vec::new() })
     }
 
@@ -60,14 +61,15 @@ impl Fleet {
         let (has_failed, had_rate) = (fails(region, started_at), self.recent.present().is_some());
         let check = CheckReport {
             slot: started_at / INTERVAL,
-            confirmation: is_extra.then_some(ConfirmationMark { id: Uuid::nil(), index: 1 }),
-            started_at,
+            confirmation: is_extra
+                .then_some(ConfirmationMark { id: ConfirmationId::nil(), index: 1 }),
+            started_at: ts(started_at),
             outcome: if has_failed { Outcome::Fail } else { Outcome::Ok },
             reason: has_failed.then(|| "status".to_owned()),
             message: has_failed.then(|| with_node("answered 502, expected 2xx", "web-3")),
             failure: None,
         };
-        self.recent.count(Uuid::from_u128(region), &check, &self.rule);
+        self.recent.count(RegionId::from_u128(region), &check, &self.rule);
         self.changes.extend((had_rate != self.recent.present().is_some()).then_some(started_at));
         has_failed
     }
@@ -94,7 +96,10 @@ fn share_decides_between_degraded_and_down() {
         assert_eq!((fleet.state(), fleet.changes.len()), (Some(state), 1), "{thousandths}");
         fleet.run(120 * MINUTE..135 * MINUTE, &mut |_, _| false);
         let ended_at = fleet.recent.ended_at().unwrap();
-        assert!((110 * MINUTE..121 * MINUTE).contains(&ended_at), "{thousandths}: {ended_at}");
+        assert!(
+            (110 * MINUTE..121 * MINUTE).contains(&ended_at.as_millis()),
+            "{thousandths}: {ended_at}"
+        );
     }
 }
 
@@ -130,9 +135,9 @@ fn outages_deployments_and_single_regions_are_no_rate() {
 fn whole_outage_during_a_rate_is_not_explained() {
     let mut fails = by_chance(330, 2);
     let mut fleet = Fleet::after(0..60 * MINUTE, &mut |_, _| fails());
-    assert_eq!(fleet.recent.outage_since(Uuid::nil()), None);
+    assert_eq!(fleet.recent.outage_since(RegionId::nil()), None);
     fleet.run(60 * MINUTE..65 * MINUTE, &mut |_, _| true);
-    assert!(fleet.recent.outage_since(Uuid::nil()).unwrap() > 58 * MINUTE);
+    assert!(fleet.recent.outage_since(RegionId::nil()).unwrap() > ts(58 * MINUTE));
     fleet.run(65 * MINUTE..70 * MINUTE, &mut |_, _| fails());
     assert_eq!((fleet.state(), fleet.changes.len()), (Some(RegionState::Degraded), 1));
 }

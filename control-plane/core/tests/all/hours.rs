@@ -1,5 +1,6 @@
 //! Local time: the hours of routes, and the times in messages.
 
+use crate::units::ts;
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::{Message, in_time_zone};
 use serde_json::{Value, json};
@@ -15,8 +16,12 @@ fn route(more: Value) -> Route {
 
 fn since(hours: Value, now: &str) -> Option<String> {
     let now = now.parse::<jiff::Timestamp>().expect("the example is valid").as_millisecond();
-    let since = route(json!({ "hours": hours })).applies_since(now)?;
-    Some(jiff::Timestamp::from_millisecond(since).expect("the example is valid").to_string())
+    let since = route(json!({ "hours": hours })).applies_since(ts(now))?;
+    Some(
+        jiff::Timestamp::from_millisecond(since.as_millis())
+            .expect("the example is valid")
+            .to_string(),
+    )
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The life of one incident under any sequence of evaluations.
 
+use crate::units::{ms, ts};
 use RegionState::{Degraded as G, Down as D, Unknown as U, Up as O};
 use hyperverge_control_core::correlation::{
     Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
@@ -11,6 +12,7 @@ use hyperverge_control_core::incident::{
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::Level;
 use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Quorum;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -23,7 +25,7 @@ fn vote(states: &[RegionState]) -> Evaluation {
             region: format!("region-{index}"),
             region_id: None,
             state: *state,
-            since: (*state != O).then_some(1_000 + index as i64),
+            since: (*state != O).then_some(ts(1_000 + index as i64)),
             reason: (*state == D).then(|| "connect_refused".to_owned()),
             message: None,
             failure: None,
@@ -33,7 +35,7 @@ fn vote(states: &[RegionState]) -> Evaluation {
 }
 
 fn ask(open: Option<Open>, states: &[RegionState], now: i64) -> Option<Change> {
-    plan(&input(open, vote(states)), now).change
+    plan(&input(open, vote(states)), ts(now)).change
 }
 
 fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
@@ -41,7 +43,7 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         name: "shop".into(),
         open,
         evaluation,
-        group_wait_ms: 5_000,
+        group_wait_ms: ms(5_000),
         labels: BTreeMap::new(),
         flap: Rule::default(),
         turns: Vec::new(),
@@ -72,8 +74,8 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
         cause: change.cause.clone(),
         regions: change.regions.clone(),
         started_at: change.started_at,
-        opened_at: open.map_or(now, |open| open.opened_at),
-        changed_at: now,
+        opened_at: open.map_or(ts(now), |open| open.opened_at),
+        changed_at: ts(now),
         phase,
         flaps: change.flaps(open.is_some_and(|open| open.flaps)),
         widest_down: widest.max(down),
@@ -106,11 +108,12 @@ impl Life {
         let input = Input {
             flap: FLAP,
             turns: self.turns.clone(),
-            settle_until: self.settle_until,
+            settle_until: self.settle_until.map(ts),
             ..input(self.open.clone(), vote(states))
         };
-        let planned = plan(&input, now);
-        (self.turns, self.settle_until) = (planned.turns, planned.settle_until);
+        let planned = plan(&input, ts(now));
+        (self.turns, self.settle_until) =
+            (planned.turns, planned.settle_until.map(Timestamp::as_millis));
         if let Some(change) = &planned.change {
             self.open = apply(self.open.as_ref(), change, now);
         }
@@ -188,19 +191,20 @@ fn rest_of_an_unconfirmed_outage_does_not_flap() {
         let input = Input {
             flap: FLAP,
             turns: life.turns.clone(),
-            unknown_since: Some(MINUTE),
-            recheck_ms: Some(17_000),
+            unknown_since: Some(ts(MINUTE)),
+            recheck_ms: Some(ms(17_000)),
             ..input(life.open.clone(), vote(states))
         };
         let planned = plan(&input, now);
         let change = planned.change.unwrap();
-        (life.open, life.turns) = (apply(life.open.as_ref(), &change, now), planned.turns);
+        (life.open, life.turns) =
+            (apply(life.open.as_ref(), &change, now.as_millis()), planned.turns);
         change.kind()
     };
-    assert_eq!(step(&[D, U], 3 * MINUTE), EventKind::Widened);
-    assert_eq!(step(&[D, O], 4 * MINUTE), EventKind::Resolved);
-    assert_eq!(step(&[D, O], 4 * MINUTE), EventKind::Opened);
-    assert_eq!(step(&[O, O], 5 * MINUTE), EventKind::Resolved);
+    assert_eq!(step(&[D, U], ts(3 * MINUTE)), EventKind::Widened);
+    assert_eq!(step(&[D, O], ts(4 * MINUTE)), EventKind::Resolved);
+    assert_eq!(step(&[D, O], ts(4 * MINUTE)), EventKind::Opened);
+    assert_eq!(step(&[O, O], ts(5 * MINUTE)), EventKind::Resolved);
 }
 
 #[test]
@@ -208,8 +212,8 @@ fn failure_of_one_region_ends_with_its_first_good_check() {
     let mut life = Life::default();
     life.see(&[D, O, O], 2_000);
     let mut regions = vote(&[O, O, O]).regions;
-    regions[0].since = Some(41_000);
-    let ended = plan(&input(life.open, evaluate(regions, Quorum::Majority)), 71_000);
+    regions[0].since = Some(ts(41_000));
+    let ended = plan(&input(life.open, evaluate(regions, Quorum::Majority)), ts(71_000));
     let summary = ended.change.unwrap().summary;
     assert!(summary.starts_with("shop is up again after 40s"), "{summary}");
 }
@@ -218,24 +222,24 @@ fn failure_of_one_region_ends_with_its_first_good_check() {
 fn it_began_with_the_quorum_and_not_with_the_first_region() {
     let at = |times: [Option<i64>; 3]| {
         let mut regions = vote(&times.map(|time| if time.is_some() { D } else { O })).regions;
-        regions.iter_mut().zip(times).for_each(|(region, time)| region.since = time);
+        regions.iter_mut().zip(times).for_each(|(region, time)| region.since = time.map(ts));
         evaluate(regions, Quorum::Majority)
     };
-    let local = plan(&input(None, at([Some(1_000), None, None])), 2_000).change.unwrap();
+    let local = plan(&input(None, at([Some(1_000), None, None])), ts(2_000)).change.unwrap();
     let open = apply(None, &local, 2_000);
-    assert_eq!(local.started_at, 1_000);
+    assert_eq!(local.started_at, ts(1_000));
     let later = DAY + 2_000;
     let wide = at([Some(1_000), Some(DAY), Some(DAY + 1_000)]);
-    let wide = plan(&input(open.clone(), wide), later).change.unwrap();
-    assert_eq!(wide.started_at, DAY, "when the second region of two that are needed failed");
+    let wide = plan(&input(open.clone(), wide), ts(later)).change.unwrap();
+    assert_eq!(wide.started_at, ts(DAY), "when the second region of two that are needed failed");
     assert!(wide.reasons.iter().any(|reason| reason.contains("23h 59m")), "{:?}", wide.reasons);
     let mut open = apply(open.as_ref(), &wide, later).unwrap();
     notified(&mut open);
-    let narrow = plan(&input(Some(open.clone()), at([Some(1_000), None, None])), later + 1);
+    let narrow = plan(&input(Some(open.clone()), at([Some(1_000), None, None])), ts(later + 1));
     let open = apply(Some(&open), &narrow.change.unwrap(), later + 1).unwrap();
     let again = at([Some(1_000), None, Some(2 * DAY)]);
-    let again = plan(&input(Some(open), again), 2 * DAY + 5).change.unwrap();
-    assert_eq!(again.started_at, DAY, "people know it since then");
+    let again = plan(&input(Some(open), again), ts(2 * DAY + 5)).change.unwrap();
+    assert_eq!(again.started_at, ts(DAY), "people know it since then");
 }
 
 #[test]
@@ -257,7 +261,7 @@ fn a_cause_stands_while_no_region_that_is_down_gives_one() {
     let mut quiet = vote(&[D, D, D]);
     quiet.regions.iter_mut().for_each(|region| region.reason = None);
     let quiet = evaluate(quiet.regions, Quorum::Majority);
-    let wider = plan(&input(Some(open), quiet), 5 * MINUTE).change.unwrap();
+    let wider = plan(&input(Some(open), quiet), ts(5 * MINUTE)).change.unwrap();
     assert_eq!(wider.cause.as_deref(), Some("connect_refused"));
 }
 
@@ -265,10 +269,10 @@ fn a_cause_stands_while_no_region_that_is_down_gives_one() {
 fn one_region_then_all_then_none() {
     let quiet = ask(None, &[D, O, O], 10_000).unwrap();
     assert_eq!((quiet.kind(), quiet.scope), (EventKind::Opened, Scope::Local));
-    let notified = Intent { kind: NoticeKind::Opened, due_at: 15_000, quiet: true };
+    let notified = Intent { kind: NoticeKind::Opened, due_at: ts(15_000), quiet: true };
     assert_eq!(quiet.intent, Some(notified), "for routes that name local incidents");
     assert_eq!(quiet.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
-    assert_eq!(quiet.started_at, 1_000);
+    assert_eq!(quiet.started_at, ts(1_000));
     let open = apply(None, &quiet, 10_000);
 
     let wide = ask(open.clone(), &[D, D, D], 20_000).unwrap();
@@ -278,8 +282,8 @@ fn one_region_then_all_then_none() {
     );
     assert_eq!(wide.summary, "shop is down in 3 of 3 regions: connection refused");
     let intent = wide.intent.unwrap();
-    assert_eq!((intent.kind, intent.due_at), (NoticeKind::Opened, 25_000));
-    assert_eq!(wide.started_at, 1_001, "when the quorum was reached");
+    assert_eq!((intent.kind, intent.due_at), (NoticeKind::Opened, ts(25_000)));
+    assert_eq!(wide.started_at, ts(1_001), "when the quorum was reached");
 
     let mut open = apply(open.as_ref(), &wide, 20_000).unwrap();
     open.phase = OutagePhase::Announced;
@@ -304,7 +308,7 @@ fn only_a_region_that_failed_can_end_its_incident() {
     let outage = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let mut lost = vote(&[U, O, O]);
     lost.regions[0].reason = Some("silent".into());
-    let over = plan(&input(Some(outage), lost), 300_000).change.unwrap();
+    let over = plan(&input(Some(outage), lost), ts(300_000)).change.unwrap();
     let said = "shop is no longer seen failing after 4m 58s: region-0 has no data \
                 (no agent online); it was: connection refused";
     assert_eq!((over.kind(), &*over.summary), (EventKind::Resolved, said));
@@ -313,7 +317,8 @@ fn only_a_region_that_failed_can_end_its_incident() {
 #[test]
 fn outage_ends_without_a_recovery_only_by_a_decision_of_people() {
     let rule = |quorum| Some(FailureRule { quorum, rate_percent: None });
-    let opened = plan(&Input { rule: rule(Quorum::Majority), ..input(None, vote(&[D, D, O])) }, 0);
+    let opened =
+        plan(&Input { rule: rule(Quorum::Majority), ..input(None, vote(&[D, D, O])) }, ts(0));
     let mut open = apply(None, &opened.change.unwrap(), 0).unwrap();
     notified(&mut open);
     for (states, removed, quorum, reason) in [
@@ -325,7 +330,7 @@ fn outage_ends_without_a_recovery_only_by_a_decision_of_people() {
     ] {
         let evaluation = evaluate(vote(states).regions.split_off(removed), quorum);
         let asked = Input { rule: rule(quorum), ..input(Some(open.clone()), evaluation) };
-        let end = plan(&asked, DAY).change.and_then(|change| change.details().end);
+        let end = plan(&asked, ts(DAY)).change.and_then(|change| change.details().end);
         assert_eq!(end.map(|end| end.reason), reason.map(Some), "{states:?} without {removed}");
     }
 }
@@ -362,7 +367,7 @@ fn unknown_opens_nothing_and_a_slow_region_alone_neither() {
 #[test]
 fn end_of_a_monitor_is_an_outage_only_after_its_quorum() {
     let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
-    let ended = |open: &Open, ending| end("shop", &BTreeMap::new(), open, ending, 9).unwrap();
+    let ended = |open: &Open, ending| end("shop", &BTreeMap::new(), open, ending, ts(9)).unwrap();
     assert!(ended(&local, Ending::Disabled).intent.is_some_and(|intent| intent.quiet));
     let waiting = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let notified = ended(&waiting, Ending::Deleted);
@@ -374,7 +379,8 @@ fn any_state() -> impl Strategy<Value = RegionState> {
     prop_oneof![4 => Just(O), 4 => Just(D), 1 => Just(G), 1 => Just(U)]
 }
 
-const FLAP: Rule = Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 };
+const FLAP: Rule =
+    Rule { changes: 4, within_ms: TimeDelta::from_mins(30), settle_ms: TimeDelta::from_mins(10) };
 
 #[test]
 fn a_flapping_monitor_resolves_when_it_has_settled() {
@@ -419,7 +425,7 @@ fn day_of_flapping_notifies_a_few_times() {
 
 #[test]
 fn delayed_resolution_counts_turns_within_the_window() {
-    let turns = vec![Turn { at: 0, is_outage: true }; 9];
+    let turns = vec![Turn { at: ts(0), is_outage: true }; 9];
     let mut life = Life { turns, ..Life::default() };
     let now = 10 * DAY;
     for (minute, states) in (0..).zip([[D, D, D], [O, O, O], [D, D, D]]) {
@@ -453,17 +459,17 @@ fn outage_that_falls_below_its_quorum_does_not_become_the_warning() {
 fn what_only_a_faulty_agent_saw_is_withdrawn_unless_people_were_paged() {
     let mut any = vote(&[D, O, O]);
     any = evaluate(any.regions, Quorum::Any);
-    let first = plan(&input(None, any.clone()), 0).change.unwrap();
+    let first = plan(&input(None, any.clone()), ts(0)).change.unwrap();
     assert_eq!(first.verdict, Verdict::Down);
     let open = apply(None, &first, 0).unwrap();
     any.regions[0].state = U;
     any.regions[0].reason = Some("discredited".into());
     let after = evaluate(any.regions, Quorum::Any);
     assert_eq!(after.verdict, Verdict::Unknown);
-    let withdrawn = plan(&input(Some(open.clone()), after.clone()), 1_000).change.unwrap();
+    let withdrawn = plan(&input(Some(open.clone()), after.clone()), ts(1_000)).change.unwrap();
     assert_eq!((withdrawn.kind(), withdrawn.intent.unwrap().quiet), (EventKind::Resolved, true));
     let paged = Open { phase: OutagePhase::Announced, ..open };
-    assert_eq!(plan(&input(Some(paged), after), 1_000).change, None);
+    assert_eq!(plan(&input(Some(paged), after), ts(1_000)).change, None);
 }
 
 proptest! {
@@ -523,7 +529,7 @@ fn warning_names_the_cause_of_each_state() {
     }
     let ending = format!("too slow; it fails in {}: connection refused", regions[0].region);
     let evaluation = evaluate(regions, Quorum::Majority);
-    let opened = plan(&input(None, evaluation), 1_000).change.expect("an incident");
+    let opened = plan(&input(None, evaluation), ts(1_000)).change.expect("an incident");
     assert_eq!(opened.cause.as_deref(), Some("latency"));
     assert!(opened.summary.ends_with(&ending), "{}", opened.summary);
 }

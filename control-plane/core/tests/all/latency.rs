@@ -1,5 +1,6 @@
 //! The detector of unusual latency.
 
+use crate::units::{ms, ts, us};
 use hyperverge_control_core::latency::{Detector, Ending, Rule, Sample, Slowdown};
 use hyperverge_protocol::monitor::Kind;
 use proptest::prelude::*;
@@ -14,7 +15,7 @@ fn sample(minute: i64, tls_ms: i64) -> Sample {
 }
 
 fn slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
-    let (rule, mut detector) = (Rule::of(kind, MINUTE), Detector::default());
+    let (rule, mut detector) = (Rule::of(kind, ms(MINUTE)), Detector::default());
     let checks = (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count]));
     let mut found: Vec<_> =
         checks.filter_map(|(at, ms)| detector.observe(sample(at, ms), &rule)).collect();
@@ -23,7 +24,9 @@ fn slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
 }
 
 fn minutes(kind: Kind, runs: &[(usize, i64)]) -> Vec<(i64, Option<(i64, Ending)>)> {
-    let span = |it: Slowdown| (it.started_at / MINUTE, it.end.map(|(at, why)| (at / MINUTE, why)));
+    let span = |it: Slowdown| {
+        (it.started_at.as_millis() / MINUTE, it.end.map(|(at, why)| (at.as_millis() / MINUTE, why)))
+    };
     slowdowns(kind, runs).into_iter().map(span).collect()
 }
 
@@ -71,9 +74,9 @@ fn lasting_slowdown_becomes_usual() {
 #[test]
 fn time_without_checks_is_no_part_of_a_slowdown() {
     let (rule, mut detector) = slow_detector();
-    assert_eq!(detector.expire(45 * MINUTE, &rule), None);
+    assert_eq!(detector.expire(ts(45 * MINUTE), &rule), None);
     let ended = detector.observe(sample(300, 900), &rule).unwrap();
-    assert_eq!(ended.end, Some((29 * MINUTE, Ending::Interrupted)));
+    assert_eq!(ended.end, Some((ts(29 * MINUTE), Ending::Interrupted)));
 }
 
 #[test]
@@ -84,7 +87,7 @@ fn ended_slowdown_keeps_its_worst_duration() {
 
 /// TLS is slow from minute 20 to minute 29.
 fn slow_detector() -> (Rule, Detector) {
-    let (rule, mut detector) = (Rule::of(Kind::Http, MINUTE), Detector::default());
+    let (rule, mut detector) = (Rule::of(Kind::Http, ms(MINUTE)), Detector::default());
     for minute in 0..30 {
         detector.observe(sample(minute, if minute < 20 { 80 } else { 900 }), &rule);
     }
@@ -97,15 +100,15 @@ fn another_phase_is_another_slowdown() {
     let waiting = |minute| Sample { phases: vec![0, 0, 80_000, 840_000, 0], ..sample(minute, 900) };
     let ended = (30..40).find_map(|minute| detector.observe(waiting(minute), &rule)).unwrap();
     assert_eq!(ended.summary(), "TLS took 900 ms instead of 80 ms");
-    assert_eq!(detector.slowdown(&rule).unwrap().started_at, 30 * MINUTE);
+    assert_eq!(detector.slowdown(&rule).unwrap().started_at, ts(30 * MINUTE));
 }
 
 #[test]
 fn quick_failures_end_a_slowdown_and_timeouts_do_not() {
     let (rule, mut detector) = slow_detector();
-    assert_eq!((0..9).find_map(|_| detector.observe_failure(10_000_000, &rule)), None);
-    let ended = (0..3).find_map(|_| detector.observe_failure(5_000, &rule)).unwrap();
-    assert_eq!(ended.end, Some((29 * MINUTE, Ending::Interrupted)));
+    assert_eq!((0..9).find_map(|_| detector.observe_failure(us(10_000_000), &rule)), None);
+    let ended = (0..3).find_map(|_| detector.observe_failure(us(5_000), &rule)).unwrap();
+    assert_eq!(ended.end, Some((ts(29 * MINUTE), Ending::Interrupted)));
 }
 
 proptest! {
@@ -113,7 +116,8 @@ proptest! {
     fn slowdowns_never_overlap_and_the_state_stays_small(
         runs in prop::collection::vec((1usize..25, 1i64..3_000), 1..20),
     ) {
-        let (rule, mut detector, mut free_from) = (Rule::of(Kind::Icmp, MINUTE), Detector::default(), 0);
+        let (rule, mut detector, mut free_from) =
+            (Rule::of(Kind::Icmp, ms(MINUTE)), Detector::default(), ts(0));
         for (minute, ms) in (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count])) {
             if let Some(ended) = detector.observe(sample(minute, ms), &rule) {
                 let (end, _) = ended.end.unwrap();

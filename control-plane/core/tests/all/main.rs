@@ -30,5 +30,6 @@ mod results;
 mod series;
 mod slow;
 mod unchanged;
+mod units;
 mod uptime;
 mod vantage;

@@ -1,14 +1,15 @@
 //! Monthly maintenance, against the calendar.
 
+use crate::units::ts;
 use hyperverge_control_core::notification::month_day::MonthDay;
 use hyperverge_control_core::notification::repeat::Repeats;
-use jiff::Timestamp;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::{from_value, json};
 use std::ops::Range;
 
-fn span(from: &str, to: &str) -> Range<i64> {
-    let at = |text: &str| text.parse::<Timestamp>().expect("a time").as_millisecond();
-    at(from)..at(to)
+fn span(from: &str, to: &str) -> Range<Timestamp> {
+    let at = |text: &str| text.parse::<jiff::Timestamp>().expect("a time").as_millisecond();
+    ts(at(from))..ts(at(to))
 }
 
 fn monthly(day: &str, zone: &str) -> Repeats {
@@ -16,13 +17,17 @@ fn monthly(day: &str, zone: &str) -> Repeats {
 }
 
 /// The first three occurrences in Berlin, as their start in UTC and their minutes.
-fn occurrences(day: &str, asked: &Range<i64>) -> String {
+fn occurrences(day: &str, asked: &Range<Timestamp>) -> String {
     let repeats = monthly(day, "Europe/Berlin");
     let first = repeats.first(asked, asked.start).expect("an occurrence");
-    let times = repeats.times(&first, &(asked.start..asked.start + 200 * 86_400_000));
-    let text = |time: &Range<i64>| {
-        let start = Timestamp::from_millisecond(time.start).expect("a time");
-        format!("{} {}", start.strftime("%m-%d %H:%M"), (time.end - time.start) / 60_000)
+    let times = repeats.times(&first, &(asked.start..asked.start + TimeDelta::from_days(200)));
+    let text = |time: &Range<Timestamp>| {
+        let start = jiff::Timestamp::from_millisecond(time.start.as_millis()).expect("a time");
+        format!(
+            "{} {}",
+            start.strftime("%m-%d %H:%M"),
+            (time.end - time.start) / TimeDelta::from_mins(1)
+        )
     };
     times.iter().take(3).map(text).collect::<Vec<_>>().join(", ")
 }

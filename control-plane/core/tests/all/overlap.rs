@@ -1,30 +1,34 @@
 //! Checks that ran side by side, in whatever order they come.
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{
     CheckReport, ConfirmationMark, Newest, RegionState, SlotReport, StateRow, StreakCounter, Taken,
     Thresholds,
 };
+use hyperverge_control_core::ids::ConfirmationId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 use proptest::prelude::*;
-use uuid::Uuid;
 
-const POLICY: Thresholds = Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: 90_000 };
-const NOW: i64 = 130_000;
+const POLICY: Thresholds =
+    Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: TimeDelta::from_secs(90) };
+const NOW: Timestamp = Timestamp::from_millis(130_000);
 
 /// Slots are due every 10 s; 9 was a success.
 fn track() -> StreakCounter {
-    StreakCounter::new(1, POLICY, None, Some(Newest { slot: 9, started_at: 90_000 }))
+    StreakCounter::new(1, POLICY, None, Some(Newest { slot: 9, started_at: ts(90_000) }))
 }
 
-fn check(confirmation: Option<u32>, started_at: i64, outcome: Outcome) -> SlotReport {
+fn check(confirmation: Option<u32>, started_at: Timestamp, outcome: Outcome) -> SlotReport {
     let reason = match outcome {
         Outcome::Ok => None,
         Outcome::Policy => Some("policy_address"),
         _ => Some("timeout_connect"),
     };
     SlotReport::Check(CheckReport {
-        slot: started_at / 10_000,
-        confirmation: confirmation.map(|index| ConfirmationMark { id: Uuid::from_u128(1), index }),
+        slot: started_at.as_millis() / 10_000,
+        confirmation: confirmation
+            .map(|index| ConfirmationMark { id: ConfirmationId::from_u128(1), index }),
         started_at,
         outcome,
         reason: reason.map(str::to_owned),
@@ -46,8 +50,8 @@ use Outcome::{Fail, Ok as Well};
 
 #[test]
 fn both_of_two_failures_count_in_either_order() {
-    let own = check(None, 100_000, Fail);
-    let (first, second) = (check(Some(1), 103_000, Fail), check(Some(2), 104_000, Fail));
+    let own = check(None, ts(100_000), Fail);
+    let (first, second) = (check(Some(1), ts(103_000), Fail), check(Some(2), ts(104_000), Fail));
     for steps in [
         [&own, &first, &second],
         [&first, &own, &second],
@@ -56,8 +60,8 @@ fn both_of_two_failures_count_in_either_order() {
     ] {
         let row = after(&steps.map(Clone::clone)).unwrap();
         assert_eq!((row.failures, row.state), (3, RegionState::Down));
-        assert_eq!((row.streak_began, row.since), (Some(100_000), Some(100_000)));
-        assert_eq!((row.newest_slot, row.newest_at), (10, Some(104_000)));
+        assert_eq!((row.streak_began, row.since), (Some(ts(100_000)), Some(ts(100_000))));
+        assert_eq!((row.newest_slot, row.newest_at), (10, Some(ts(104_000))));
         let mut again = track();
         for step in steps {
             assert_eq!(again.step(step, NOW), Taken::Counted);
@@ -71,32 +75,32 @@ fn both_of_two_failures_count_in_either_order() {
 #[test]
 fn nothing_from_before_a_success_moves_a_streak() {
     // A hanging check of the slot fails after a burst's later one had a success.
-    let hung = check(None, 100_000, Fail);
-    assert_eq!(after(&[check(Some(1), 103_000, Well)]), None);
-    let stored = Newest { slot: 9, started_at: 103_000 };
+    let hung = check(None, ts(100_000), Fail);
+    assert_eq!(after(&[check(Some(1), ts(103_000), Well)]), None);
+    let stored = Newest { slot: 9, started_at: ts(103_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(stored));
     assert_eq!(track.step(&hung, NOW), Taken::History);
     assert_eq!(track.into_row(), None);
     // The same where the success is one of two that a region needs to be up again.
-    let down = [check(None, 100_000, Fail), check(Some(1), 101_000, Fail)];
-    let back = [check(None, 110_000, Well), check(Some(2), 109_000, Fail)];
+    let down = [check(None, ts(100_000), Fail), check(Some(1), ts(101_000), Fail)];
+    let back = [check(None, ts(110_000), Well), check(Some(2), ts(109_000), Fail)];
     let row = after(&[down, back].concat()).unwrap();
     assert_eq!((row.state, row.failures, row.successes), (RegionState::Down, 0, 1));
 }
 
 #[test]
 fn a_success_does_not_move_what_started_after_it() {
-    let failures = [check(Some(1), 103_000, Fail), check(Some(2), 104_000, Fail)];
-    let slow = check(None, 100_000, Well);
+    let failures = [check(Some(1), ts(103_000), Fail), check(Some(2), ts(104_000), Fail)];
+    let slow = check(None, ts(100_000), Well);
     let row = after(&[&failures[..], std::slice::from_ref(&slow)].concat()).unwrap();
     assert_eq!((row.failures, row.state), (2, RegionState::Down));
     // But those before and after it are not in a row.
     for breaks in [Well, Outcome::Policy] {
-        let slow = check(None, 101_000, breaks);
-        let steps = [check(Some(1), 100_500, Fail), check(Some(2), 104_000, Fail), slow];
+        let slow = check(None, ts(101_000), breaks);
+        let steps = [check(Some(1), ts(100_500), Fail), check(Some(2), ts(104_000), Fail), slow];
         let row = after(&steps).unwrap();
-        assert_eq!((row.failures, row.streak_began), (1, Some(104_000)), "{breaks:?}");
-        let older = check(Some(3), 100_800, Fail);
+        assert_eq!((row.failures, row.streak_began), (1, Some(ts(104_000))), "{breaks:?}");
+        let older = check(Some(3), ts(100_800), Fail);
         let mut track = StreakCounter::new(1, POLICY, Some(row), None);
         assert_eq!(track.step(&older, NOW), Taken::History);
     }
@@ -105,19 +109,24 @@ fn a_success_does_not_move_what_started_after_it() {
 #[test]
 fn what_a_clock_saw_that_was_set_back_keeps_nobody_from_seeing() {
     let day = 86_400_000;
-    let mut track =
-        StreakCounter::new(1, POLICY, None, Some(Newest { slot: 9_000, started_at: NOW + day }));
-    assert_eq!(track.step(&check(None, 110_000, Fail), NOW), Taken::Counted);
-    assert_eq!(track.step(&check(None, 120_000, Fail), NOW), Taken::Counted);
+    let mut track = StreakCounter::new(
+        1,
+        POLICY,
+        None,
+        Some(Newest { slot: 9_000, started_at: NOW + ms(day) }),
+    );
+    assert_eq!(track.step(&check(None, ts(110_000), Fail), NOW), Taken::Counted);
+    assert_eq!(track.step(&check(None, ts(120_000), Fail), NOW), Taken::Counted);
     assert_eq!(track.into_row().unwrap().state, RegionState::Down);
 
-    let ahead = after(&[check(None, 100_000, Fail)]).unwrap();
-    let ahead = StateRow { newest_slot: 9_000, newest_at: Some(NOW + day), failures: 9, ..ahead };
+    let ahead = after(&[check(None, ts(100_000), Fail)]).unwrap();
+    let ahead =
+        StateRow { newest_slot: 9_000, newest_at: Some(NOW + ms(day)), failures: 9, ..ahead };
     let mut track = StreakCounter::new(1, POLICY, Some(ahead), None);
-    assert_eq!(track.step(&check(None, 110_000, Fail), NOW), Taken::Counted);
+    assert_eq!(track.step(&check(None, ts(110_000), Fail), NOW), Taken::Counted);
     let row = track.clone().into_row().unwrap();
     assert_eq!((row.state, row.failures, row.newest_slot), (RegionState::Unknown, 1, 11));
-    assert_eq!(track.step(&check(None, 120_000, Well), NOW), Taken::Counted);
+    assert_eq!(track.step(&check(None, ts(120_000), Well), NOW), Taken::Counted);
     assert_eq!(track.into_row().unwrap().state, RegionState::Up);
 }
 
@@ -138,7 +147,7 @@ proptest! {
         for (at, (outcome, of_confirmation, late)) in checks.iter().enumerate() {
             let started_at = 91_000 + at as i64 * 1_500;
             index += u32::from(*of_confirmation);
-            let mut step = check(of_confirmation.then_some(index), started_at, *outcome);
+            let mut step = check(of_confirmation.then_some(index), ts(started_at), *outcome);
             // Each slot's own check has a slot of its own, and they come in their order.
             if let SlotReport::Check(sight) = &mut step {
                 sight.slot = 10 + at as i64;
@@ -153,10 +162,10 @@ proptest! {
         for (_, _, step) in &coming {
             let SlotReport::Check(sight) = step else { continue };
             let newest = known.iter().map(|(at, _)| *at).max().unwrap();
-            exact &= sight.outcome == Fail || sight.started_at > newest;
+            exact &= sight.outcome == Fail || sight.started_at > ts(newest);
             let before = track.row().map(|row| row.state);
             let taken = track.step(step, NOW);
-            known.push((sight.started_at, sight.outcome));
+            known.push((sight.started_at.as_millis(), sight.outcome));
             known.sort_by_key(|(at, _)| *at);
             let failing = known.iter().rev().take_while(|(_, outcome)| *outcome == Fail).count();
             let row = track.row();

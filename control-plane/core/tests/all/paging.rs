@@ -1,6 +1,8 @@
 //! What becomes of what waits: groups, holds, notices.
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::{GroupId, IncidentId, SuppressionId};
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
 use hyperverge_control_core::notification::suppression::{ActiveSuppression, SuppressionKind};
 use hyperverge_control_core::paging::{
@@ -8,17 +10,17 @@ use hyperverge_control_core::paging::{
     Plan, Reach, Traits, Waiting, plan, shared,
 };
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use proptest::prelude::*;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
-pub(crate) const NOW: i64 = 1_000_000;
+pub(crate) const NOW: Timestamp = Timestamp::from_millis(1_000_000);
 
-pub(crate) fn id(number: u128) -> Uuid {
-    Uuid::from_u128(number)
+pub(crate) fn id(number: u128) -> IncidentId {
+    IncidentId::from_u128(number)
 }
 
-fn waits(event_number: i64, kind: NoticeKind, due_at: i64) -> Waiting {
+fn waits(event_number: i64, kind: NoticeKind, due_at: Timestamp) -> Waiting {
     Waiting { event_number, kind, due_at, quiet: false }
 }
 
@@ -30,7 +32,7 @@ pub(crate) fn down(number: u128, host: &str) -> Candidate {
         name: format!("monitor-{number}"),
         verdict: Verdict::Down,
         scope: Scope::Global,
-        started_at: NOW - 6_000,
+        started_at: NOW - ms(6_000),
         resolved: false,
         paged: false,
         is_unheard: false,
@@ -46,8 +48,8 @@ pub(crate) fn down(number: u128, host: &str) -> Candidate {
         waiting: vec![waits(1, Opened, NOW)],
         traits: Traits { host: Some(host.to_owned()), ..Traits::default() },
         parents: Vec::new(),
-        interval_ms: 60_000,
-        recheck_ms: 70_000,
+        interval_ms: ms(60_000),
+        recheck_ms: ms(70_000),
         suppression: None,
         ended_at: None,
         notify_at: None,
@@ -74,8 +76,8 @@ fn unrelated_incidents_notify_one_by_one() {
 #[test]
 fn a_shared_host_is_one_notice_and_the_not_yet_due_come_along() {
     let early = Candidate {
-        waiting: vec![waits(1, Opened, NOW + 4_000)],
-        started_at: NOW - 1_000,
+        waiting: vec![waits(1, Opened, NOW + ms(4_000))],
+        started_at: NOW - ms(1_000),
         ..down(3, "edge.example")
     };
     let plan = decide(vec![down(1, "edge.example"), down(2, "edge.example"), early]);
@@ -90,7 +92,7 @@ fn a_shared_host_is_one_notice_and_the_not_yet_due_come_along() {
 
 #[test]
 fn beginnings_far_apart_share_nothing() {
-    let old = Candidate { started_at: NOW - 900_000, ..down(1, "edge.example") };
+    let old = Candidate { started_at: NOW - ms(900_000), ..down(1, "edge.example") };
     assert_eq!(decide(vec![old, down(2, "edge.example")]).sends.len(), 2);
 }
 
@@ -99,7 +101,7 @@ fn an_old_incident_keeps_nobody_from_being_grouped() {
     let old = Candidate {
         paged: true,
         waiting: Vec::new(),
-        started_at: NOW - 90_000_000,
+        started_at: NOW - ms(90_000_000),
         ..down(1, "edge.example")
     };
     let plan = decide(vec![old, down(2, "edge.example"), down(3, "edge.example")]);
@@ -123,11 +125,11 @@ fn who_comes_late_joins_quietly() {
     assert_eq!((first.forms[0].lead, first.joins[0].incident_id), (id(1), id(2)));
 
     let group = Group {
-        id: id(77),
+        id: GroupId::from_u128(77),
         cause: first.forms[0].cause.clone(),
         lead: id(1),
-        newest_started_at: NOW - 60_000,
-        interval_ms: 60_000,
+        newest_started_at: NOW - ms(60_000),
+        interval_ms: ms(60_000),
         quiet: false,
         unresolved: 2,
         severity: None,
@@ -139,13 +141,16 @@ fn who_comes_late_joins_quietly() {
     };
     let late = plan(&input, NOW);
     assert!(late.sends.is_empty());
-    assert_eq!((late.joins[0].group, &late.joins[0].events), (GroupRef::Known(id(77)), &vec![1]));
+    assert_eq!(
+        (late.joins[0].group, &late.joins[0].events),
+        (GroupRef::Known(GroupId::from_u128(77)), &vec![1])
+    );
 
     // It ends with its last member.
     let over = |number: u128| Candidate {
         resolved: true,
         paged: true,
-        group: Some(id(77)),
+        group: Some(GroupId::from_u128(77)),
         verdict: Verdict::Up,
         waiting: vec![waits(5, Resolved, NOW)],
         ..down(number, "edge.example")
@@ -157,8 +162,8 @@ fn who_comes_late_joins_quietly() {
     };
     assert!(plan(&one_left, NOW).closes.is_empty());
     let mut none_left = Input { groups: vec![Group { unresolved: 0, ..group }], ..one_left };
-    assert_eq!(plan(&none_left, NOW).closes, [id(77)]);
-    none_left.candidates[1].waiting[0].due_at = NOW + 1_000;
+    assert_eq!(plan(&none_left, NOW).closes, [GroupId::from_u128(77)]);
+    none_left.candidates[1].waiting[0].due_at = NOW + ms(1_000);
     assert!(plan(&none_left, NOW).closes.is_empty(), "an end waits for its record");
 }
 
@@ -205,20 +210,20 @@ fn children_wait_for_their_parent_and_are_listed_with_it() {
         suppressed.forms[0].summary,
         "monitor-1 is down, and with it 1 monitor that depends on it"
     );
-    let confirming = decide(vec![child(2, 1, ParentState::Confirming { until: NOW + 9_000 })]);
-    assert!(confirming.sends.is_empty() && confirming.suppressions[0].until <= NOW + 1_000);
-    let back = child(2, 1, ParentState::Well { since: NOW - 1_000, seen_at: None });
+    let confirming = decide(vec![child(2, 1, ParentState::Confirming { until: NOW + ms(9_000) })]);
+    assert!(confirming.sends.is_empty() && confirming.suppressions[0].until <= NOW + ms(1_000));
+    let back = child(2, 1, ParentState::Well { since: NOW - ms(1_000), seen_at: None });
     assert!(decide(vec![back]).sends.is_empty(), "it has not looked again yet");
-    let still = child(2, 1, ParentState::Well { since: NOW - 70_000, seen_at: None });
-    let still = Candidate { started_at: NOW - 100_000, group: None, ..still };
+    let still = child(2, 1, ParentState::Well { since: NOW - ms(70_000), seen_at: None });
+    let still = Candidate { started_at: NOW - ms(100_000), group: None, ..still };
     assert_eq!(decide(vec![still]).sends.len(), 1, "released");
     let flaps = Candidate {
-        started_at: NOW - 211_000,
-        ..child(2, 1, ParentState::Well { since: NOW - 1_000, seen_at: None })
+        started_at: NOW - ms(211_000),
+        ..child(2, 1, ParentState::Well { since: NOW - ms(1_000), seen_at: None })
     };
     assert_eq!(decide(vec![flaps]).sends.len(), 1, "the parent comes and goes");
     assert_eq!(
-        decide(vec![child(2, 1, ParentState::Well { since: 0, seen_at: None })]).sends.len(),
+        decide(vec![child(2, 1, ParentState::Well { since: ts(0), seen_at: None })]).sends.len(),
         1
     );
     assert_eq!(decide(vec![child(2, 1, ParentState::Unknown)]).sends.len(), 1);
@@ -235,45 +240,49 @@ fn parent_that_nobody_hears_of_suppresses_nothing() {
     let unheard = Candidate { is_unheard: true, ..held };
     assert!(child_is_sent(unheard.clone()));
     let (kind, name) = (SuppressionKind::Silence, String::new());
-    let suppression = Some(ActiveSuppression { until: NOW + 1, kind, id: id(9), name });
+    let suppression =
+        Some(ActiveSuppression { until: NOW + ms(1), kind, id: SuppressionId::from_u128(9), name });
     assert!(!child_is_sent(Candidate { suppression, ..unheard }));
     let after = |ms| Candidate { notify_at: Some(NOW + ms), ..down(1, "db.example") };
-    assert_eq!([30_000, 3_600_000].map(|ms| child_is_sent(after(ms))), [false, true]);
+    assert_eq!(
+        [30_000, 3_600_000].map(|ms| child_is_sent(after(TimeDelta::from_millis(ms)))),
+        [false, true]
+    );
 }
 
 #[test]
 fn child_needs_a_failed_check_after_the_recovery_of_its_parent() {
     let sent = |failed_at| {
-        let child = child(2, 1, ParentState::Well { since: NOW - 5_000, seen_at: None });
-        decide(vec![Candidate { started_at: NOW - 600_000, failed_at, ..child }]).sends.len()
+        let child = child(2, 1, ParentState::Well { since: NOW - ms(5_000), seen_at: None });
+        decide(vec![Candidate { started_at: NOW - ms(600_000), failed_at, ..child }]).sends.len()
     };
-    assert_eq!([Some(NOW - 6_000), Some(NOW - 4_000)].map(sent), [0, 1]);
+    assert_eq!([Some(NOW - ms(6_000)), Some(NOW - ms(4_000))].map(sent), [0, 1]);
 }
 
 #[test]
 fn parent_without_data_suppresses_earlier_failures_for_a_while() {
     let of = |since| decide(vec![child(2, 1, ParentState::Lost { since })]);
     // The child began 6 s ago.
-    let suppressed = of(NOW - 5_999);
+    let suppressed = of(NOW - ms(5_999));
     assert_eq!(suppressed.sends.len(), 0);
     assert_eq!(
         suppressed.suppressions[0].why,
         "it depends on monitor-1, which was down when it was last seen"
     );
-    assert!(suppressed.suppressions[0].until <= NOW - 5_999 + 120_000);
-    assert_eq!(of(NOW - 6_000).sends.len(), 1, "it began when nobody saw the parent any more");
+    assert!(suppressed.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));
+    assert_eq!(of(NOW - ms(6_000)).sends.len(), 1, "it began when nobody saw the parent any more");
     let old = |since| {
         let child = child(2, 1, ParentState::Lost { since });
-        decide(vec![Candidate { started_at: NOW - 300_000, ..child }])
+        decide(vec![Candidate { started_at: NOW - ms(300_000), ..child }])
     };
-    assert_eq!(old(NOW - 119_999).sends.len(), 0);
-    assert_eq!(old(NOW - 120_000).sends.len(), 1, "trouble of ours hides nothing for long");
-    assert_eq!(old(NOW + 3_600_000).sends.len(), 1, "the clock was set back");
+    assert_eq!(old(NOW - ms(119_999)).sends.len(), 0);
+    assert_eq!(old(NOW - ms(120_000)).sends.len(), 1, "trouble of ours hides nothing for long");
+    assert_eq!(old(NOW + ms(3_600_000)).sends.len(), 1, "the clock was set back");
 }
 
 #[test]
 fn dependency_circle_suppresses_only_the_later_failure() {
-    let first = Candidate { started_at: NOW - 9_000, ..child(1, 2, ParentState::Down) };
+    let first = Candidate { started_at: NOW - ms(9_000), ..child(1, 2, ParentState::Down) };
     let plan = decide(vec![first, child(2, 1, ParentState::Down)]);
     assert_eq!((plan.sends.len(), plan.sends[0].incident_id), (1, id(1)));
 }
@@ -321,7 +330,7 @@ fn silence_decides_nothing_while_the_end_waits_for_the_record() {
     let held = Candidate {
         resolved: true,
         was_covered: true,
-        waiting: vec![waits(1, Opened, NOW + 75_000), waits(2, Resolved, NOW + 75_000)],
+        waiting: vec![waits(1, Opened, NOW + ms(75_000)), waits(2, Resolved, NOW + ms(75_000))],
         ..down(1, "a.example")
     };
     assert_eq!(decide(vec![held]), Plan::default());
@@ -333,7 +342,7 @@ fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
         verdict: Verdict::Up,
         waiting: vec![
             waits(1, Opened, NOW),
-            Waiting { quiet: true, ..waits(2, Opened, NOW + 1_000) },
+            Waiting { quiet: true, ..waits(2, Opened, NOW + ms(1_000)) },
         ],
         ..down(1, "a.example")
     };
@@ -344,7 +353,7 @@ fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
             candidates: vec![Candidate { waiting: fell.waiting[1..].to_vec(), ..fell }],
             ..Input::default()
         },
-        NOW + 1_000,
+        NOW + ms(1_000),
     );
     assert_eq!((later.sends[0].event_number, later.sends[0].quiet), (2, true));
 }
@@ -352,7 +361,7 @@ fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
 #[test]
 fn a_parent_that_was_well_all_along_is_no_cause() {
     let of = |state| decide(vec![child(2, 1, state), child(3, 1, state)]);
-    let well = of(ParentState::Well { since: NOW - 90_000, seen_at: None });
+    let well = of(ParentState::Well { since: NOW - ms(90_000), seen_at: None });
     assert_eq!((well.forms.len(), well.sends.len()), (0, 2));
     let unknown = of(ParentState::Unknown);
     assert_eq!((unknown.forms[0].cause.kind, unknown.sends.len()), (CauseKind::Parent, 1));
@@ -381,19 +390,19 @@ fn old_failure_does_not_count_among_those_that_began_together() {
         ..down(number, "unused.example")
     };
     let cause = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".to_owned() };
-    let old = network(1, NOW - 90_000_000);
-    let now = [network(2, NOW - 6_000), network(3, NOW - 3_000)];
+    let old = network(1, NOW - ms(90_000_000));
+    let now = [network(2, NOW - ms(6_000)), network(3, NOW - ms(3_000))];
     let all = [&[old.clone()][..], &now[..]].concat();
-    assert_eq!(shared(&all).get(&cause), Some(&(2, NOW - 6_000)));
+    assert_eq!(shared(&all).get(&cause), Some(&(2, NOW - ms(6_000))));
     assert!(shared(&[old, now[0].clone()]).is_empty(), "one beside an old one is alone");
 }
 
 #[test]
 fn suppressed_incident_notifies_afterwards_unless_resolved() {
     let suppression = ActiveSuppression {
-        until: NOW + 60_000,
+        until: NOW + ms(60_000),
         kind: SuppressionKind::Silence,
-        id: id(9),
+        id: SuppressionId::from_u128(9),
         name: "work".into(),
     };
     let silenced = Candidate { suppression: Some(suppression), ..down(1, "a.example") };
@@ -408,7 +417,7 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
     assert_eq!((plan.sends.len(), plan.folds[0].events.len()), (0, 2));
     // A suppression that is about to end changes nothing.
     let almost = Candidate {
-        waiting: vec![waits(1, Opened, NOW + 2_000), waits(2, Resolved, NOW)],
+        waiting: vec![waits(1, Opened, NOW + ms(2_000)), waits(2, Resolved, NOW)],
         ..over.clone()
     };
     assert_eq!(decide(vec![almost]).sends.len(), 0);
@@ -435,17 +444,17 @@ fn quiet_incidents_never_lead_loud_ones() {
 
 /// Down on a quiet group's host, told of it with the others of the group.
 fn notified_quietly(number: u128) -> Candidate {
-    Candidate { group: Some(id(77)), ..down(number, "edge.example") }
+    Candidate { group: Some(GroupId::from_u128(77)), ..down(number, "edge.example") }
 }
 
 /// The group of those, led by the first, with this many that are not over.
 pub(crate) fn quiet_group(unresolved: u32) -> Group {
     Group {
-        id: id(77),
+        id: GroupId::from_u128(77),
         cause: Cause { kind: CauseKind::Host, value: "edge.example".to_owned() },
         lead: id(1),
-        newest_started_at: NOW - 6_000,
-        interval_ms: 60_000,
+        newest_started_at: NOW - ms(6_000),
+        interval_ms: ms(60_000),
         quiet: true,
         unresolved,
         severity: None,
@@ -485,7 +494,10 @@ fn what_is_quiet_comes_into_no_group_that_people_are_paged_for() {
     // It is down later: it comes in like any other that is late.
     let notified = down(3, "edge.example");
     let plan = beside(vec![notified], paged);
-    assert_eq!((plan.joins[0].group, plan.sends.len()), (GroupRef::Known(id(77)), 0));
+    assert_eq!(
+        (plan.joins[0].group, plan.sends.len()),
+        (GroupRef::Known(GroupId::from_u128(77)), 0)
+    );
 }
 
 #[test]
@@ -540,14 +552,18 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
                 [Verdict::Down, Verdict::Up, Verdict::Unknown, Verdict::Degraded][verdict];
             let waiting = (1..).zip(waiting).map(|(event, (kind, due, quiet))| Waiting {
                 quiet: quiet && kind != 1,
-                ..waits(event, [Opened, Widened, Resolved][usize::from(kind)], NOW + due * 1_000)
+                ..waits(
+                    event,
+                    [Opened, Widened, Resolved][usize::from(kind)],
+                    NOW + ms(due * 1_000),
+                )
             });
             let state = [
                 ParentState::Unknown,
                 ParentState::Down,
-                ParentState::Lost { since: NOW - 5_000 },
-                ParentState::Confirming { until: NOW + 5_000 },
-                ParentState::Well { since: NOW - 5_000, seen_at: None },
+                ParentState::Lost { since: NOW - ms(5_000) },
+                ParentState::Confirming { until: NOW + ms(5_000) },
+                ParentState::Well { since: NOW - ms(5_000), seen_at: None },
             ];
             let parents = state
                 .get(usize::from(parent))
@@ -556,14 +572,14 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
                 verdict,
                 resolved,
                 paged,
-                group: grouped.then_some(id(1_000)),
+                group: grouped.then_some(GroupId::from_u128(1_000)),
                 waiting: waiting.collect(),
-                started_at: NOW + began * 1_000,
+                started_at: NOW + ms(began * 1_000),
                 parents: parents.into_iter().collect(),
                 suppression: suppressed.then(|| ActiveSuppression {
-                    until: NOW + 9_000,
+                    until: NOW + ms(9_000),
                     kind: SuppressionKind::Maintenance,
-                    id: id(5),
+                    id: SuppressionId::from_u128(5),
                     name: "window".into(),
                 }),
                 ..down(number, &format!("host-{host}.example"))
@@ -598,11 +614,11 @@ proptest! {
         let candidates: Vec<_> = all.into_iter().filter(|one| seen.insert(one.incident_id)).collect();
         let lead = candidates.first().map_or(id(0), |one| one.incident_id);
         let group = Group {
-            id: id(1_000),
+            id: GroupId::from_u128(1_000),
             cause: Cause { kind: CauseKind::Host, value: "host-1.example".into() },
             lead,
-            newest_started_at: NOW - 50_000,
-            interval_ms: 60_000,
+            newest_started_at: NOW - ms(50_000),
+            interval_ms: ms(60_000),
             quiet,
             unresolved,
             severity: None,
@@ -610,7 +626,7 @@ proptest! {
         let input = Input { candidates, groups: vec![group], ..Input::default() };
         let plan = plan(&input, NOW);
         let mut settled = BTreeSet::new();
-        let mut settle = |incident: Uuid, event: i64| settled.insert((incident, event));
+        let mut settle = |incident: IncidentId, event: i64| settled.insert((incident, event));
         for send in &plan.sends {
             let fresh = settle(send.incident_id, send.event_number);
             prop_assert!(fresh, "{send:?}");

@@ -1,6 +1,7 @@
 //! A large plan is written in parts, and they decide the same.
 
 use crate::paging::{NOW, any_candidate, down, id, quiet_group};
+use hyperverge_control_core::ids::GroupId;
 use hyperverge_control_core::paging::{Group, Input, LaterParts, plan};
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -8,7 +9,8 @@ use std::collections::BTreeSet;
 #[test]
 fn unrelated_outage_comes_first_and_groups_stay_together() {
     let group = |number: u128| {
-        let mut group = Group { id: id(100 + number), quiet: false, ..quiet_group(1) };
+        let mut group =
+            Group { id: GroupId::from_u128(100 + number), quiet: false, ..quiet_group(1) };
         group.cause.value = format!("host-{number}");
         group
     };
@@ -37,7 +39,7 @@ proptest! {
             one.parents.retain(|_| has_parents);
             candidates.extend(seen.insert(one.incident_id).then_some(one));
         }
-        let mut group = Group { id: id(1_000), quiet, ..quiet_group(unresolved) };
+        let mut group = Group { id: GroupId::from_u128(1_000), quiet, ..quiet_group(unresolved) };
         group.cause.value = "host-1.example".into();
         let input = Input { candidates, groups: vec![group], ..Input::default() };
         let whole = plan(&input, NOW);

@@ -1,13 +1,15 @@
 //! Which agent of a region gets a monitor.
 
+use crate::units::ms;
 use hyperverge_control_core::assignment::{
     Agent, Current, Health, Input, Monitor, Refusal, Region, VersionInput, compare_versions, plan,
 };
+use hyperverge_control_core::ids::{MonitorId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::{FEATURES, Kind, Quorum};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
-const REGION: Uuid = Uuid::from_u128(1);
+const REGION: RegionId = RegionId::from_u128(1);
 const MONITORS: usize = 300;
 
 fn agent(id: &str) -> Agent {
@@ -26,10 +28,10 @@ fn agent(id: &str) -> Agent {
 
 fn fleet(agents: &[&str]) -> Input {
     let monitor = |number| Monitor {
-        id: Uuid::from_u128(number as u128),
+        id: MonitorId::from_u128(number as u128),
         revision: 1,
         enabled: true,
-        interval_ms: 30_000,
+        interval_ms: ms(30_000),
         regions: ["*".to_owned()].into(),
         capability: Kind::Http.capability().to_owned(),
         needs: BTreeSet::new(),
@@ -48,7 +50,7 @@ fn fleet(agents: &[&str]) -> Input {
 
 /// Applies a plan, and returns how many monitors it has moved. No slot may be lost or owned twice.
 fn settle(input: &mut Input) -> usize {
-    const NOW: i64 = 1_000_000;
+    const NOW: Timestamp = Timestamp::from_millis(1_000_000);
     let planned = plan(input, NOW);
     for end in &planned.ends {
         input.current.retain(|held| held.monitor_id != end.monitor_id);

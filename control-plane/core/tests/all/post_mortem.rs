@@ -1,15 +1,17 @@
 //! A post-mortem holds what is on record, and stays a document whatever that says.
 
+use crate::units::ms;
 use hyperverge_control_core::correlation::{RegionState, RegionView};
 use hyperverge_control_core::post_mortem::{
     Comment, DeliveryRecord, Event, Evidence, Group, Member, Record, compose,
 };
+use hyperverge_control_core::time::Timestamp;
 use proptest::prelude::*;
 use pulldown_cmark::{Event as Markdown, Options, Parser, Tag};
 
-const BEGAN: i64 = 1_769_860_800_000;
+const BEGAN: Timestamp = Timestamp::from_millis(1_769_860_800_000);
 
-fn region(name: &str, state: RegionState, since: i64, message: &str) -> RegionView {
+fn region(name: &str, state: RegionState, since: Timestamp, message: &str) -> RegionView {
     RegionView {
         region: name.into(),
         region_id: None,
@@ -21,7 +23,7 @@ fn region(name: &str, state: RegionState, since: i64, message: &str) -> RegionVi
     }
 }
 
-fn event(number: i64, at: i64, kind: &str, scope: &str, regions: Vec<RegionView>) -> Event {
+fn event(number: i64, at: Timestamp, kind: &str, scope: &str, regions: Vec<RegionView>) -> Event {
     let summary = format!("it {kind}");
     let verdict = if scope == "local" { "up" } else { "down" };
     Event {
@@ -39,12 +41,12 @@ fn event(number: i64, at: i64, kind: &str, scope: &str, regions: Vec<RegionView>
 fn record(text: &str) -> Record {
     use RegionState::{Down, Up};
     let deliveries =
-        |kind: &str, number: i64, state: &str, settled_at: Option<i64>| DeliveryRecord {
+        |kind: &str, number: i64, state: &str, settled_at: Option<Timestamp>| DeliveryRecord {
             event_number: number,
             kind: kind.into(),
             channel: "on-call".into(),
             recipient: String::new(),
-            made_at: BEGAN + 25_000,
+            made_at: BEGAN + ms(25_000),
             state: state.into(),
             settled_at,
             error: (state == "dead").then(|| text.to_owned()),
@@ -60,26 +62,32 @@ fn record(text: &str) -> Record {
         cause: Some(text.into()),
         summary: text.into(),
         started_at: BEGAN,
-        opened_at: BEGAN + 12_000,
-        resolved_at: Some(BEGAN + 725_000),
+        opened_at: BEGAN + ms(12_000),
+        resolved_at: Some(BEGAN + ms(725_000)),
         is_settling: false,
-        acknowledged: Some((BEGAN + 90_000, text.into())),
+        acknowledged: Some((BEGAN + ms(90_000), text.into())),
         events: vec![
-            event(1, BEGAN + 12_000, "opened", "local", vec![region("eu", Down, BEGAN, text)]),
+            event(1, BEGAN + ms(12_000), "opened", "local", vec![region("eu", Down, BEGAN, text)]),
             event(
                 2,
-                BEGAN + 20_000,
+                BEGAN + ms(20_000),
                 "widened",
                 "global",
-                vec![region("eu", Down, BEGAN, text), region("us", Down, BEGAN + 10_000, text)],
+                vec![region("eu", Down, BEGAN, text), region("us", Down, BEGAN + ms(10_000), text)],
             ),
-            Event { summary: text.into(), ..event(3, BEGAN + 25_000, "paged", "global", vec![]) },
+            Event {
+                summary: text.into(),
+                ..event(3, BEGAN + ms(25_000), "paged", "global", vec![])
+            },
             event(
                 4,
-                BEGAN + 725_000,
+                BEGAN + ms(725_000),
                 "resolved",
                 "global",
-                vec![region("eu", Up, BEGAN + 700_000, ""), region("us", Up, BEGAN + 720_000, "")],
+                vec![
+                    region("eu", Up, BEGAN + ms(700_000), ""),
+                    region("us", Up, BEGAN + ms(720_000), ""),
+                ],
             ),
         ],
         evidence: Some(Evidence {
@@ -89,10 +97,10 @@ fn record(text: &str) -> Record {
             sample: Some(text.into()),
         }),
         deliveries: vec![
-            deliveries("opened", 2, "delivered", Some(BEGAN + 27_000)),
+            deliveries("opened", 2, "delivered", Some(BEGAN + ms(27_000))),
             deliveries("resolved", 4, "dead", None),
         ],
-        comments: vec![Comment { at: BEGAN + 100_000, author: text.into(), text: text.into() }],
+        comments: vec![Comment { at: BEGAN + ms(100_000), author: text.into(), text: text.into() }],
         group: Some(Group {
             summary: text.into(),
             members: vec![Member {
@@ -128,7 +136,7 @@ fn skeleton(markdown: &str) -> Vec<String> {
 
 #[test]
 fn it_says_what_happened() {
-    let text = compose(&record("checkout"), BEGAN + 9_000_000);
+    let text = compose(&record("checkout"), BEGAN + ms(9_000_000));
     assert!(
         text.starts_with(
             "# Post-mortem: checkout\n\nThe monitor checkout (checkout) was down in every region"
@@ -164,7 +172,7 @@ fn open_incident_without_notification_is_explained() {
         cut: Vec::new(),
         ..record("shop")
     };
-    let text = compose(&record, BEGAN + 60_000);
+    let text = compose(&record, BEGAN + ms(60_000));
     assert!(text.contains("since 2026-01-31 12:00:00 UTC, for 1m so far."), "{text}");
     assert!(text.contains("and nobody was notified."), "{text}");
     for absent in ["## Comments", "## Shared cause", "acknowledged it", "There may be more"] {

@@ -2,12 +2,13 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::ts;
 use hyperverge_control_core::correlation::{CheckReport, RegionState};
 use hyperverge_control_core::failure_rate::{RateRule, RecentChecks};
+use hyperverge_control_core::ids::RegionId;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use std::ops::Range;
-use uuid::Uuid;
 
 const SPEC: &[u8] = br#"{"name": "shop", "target": "https://example.com/", "interval": "30s"}"#;
 
@@ -20,7 +21,7 @@ struct Monitor {
 impl Monitor {
     /// Each of these regions makes a check. `fails` gets the region and the round.
     fn check(&mut self, regions: Range<i64>, fails: impl Fn(i64, i64) -> bool) {
-        let id = |region: i64| Uuid::from_u128(region.unsigned_abs().into());
+        let id = |region: i64| RegionId::from_u128(region.unsigned_abs().into());
         let voters = Vec::from_iter(regions.clone().map(|it| Some(id(it))));
         let rule = RateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &voters).unwrap();
         self.round += 1;
@@ -30,13 +31,13 @@ impl Monitor {
             let check = CheckReport {
                 slot,
                 confirmation: None,
-                started_at,
+                started_at: ts(started_at),
                 outcome,
                 reason: None,
                 message: None,
                 failure: None,
             };
-            self.recent.expire(Some(&rule), started_at);
+            self.recent.expire(Some(&rule), ts(started_at));
             self.recent.count(id(region), &check, &rule);
         }
     }
@@ -72,7 +73,7 @@ fn rate_outlasts_the_moment_without_votes_after_a_new_target() {
     let mut monitor = Monitor::default();
     (0..80).for_each(|_| monitor.check(0..2, |region, round| (region + round) % 3 == 0));
     let rule = RateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &[]);
-    monitor.recent.expire(rule.as_ref(), 81 * 30_000);
+    monitor.recent.expire(rule.as_ref(), ts(81 * 30_000));
     assert!(monitor.percent().is_some());
 }
 

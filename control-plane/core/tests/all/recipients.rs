@@ -2,7 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::ts;
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::limits::{
     MATCH_LABELS, ROUTE_CHANNELS, SUPPRESSION_LONGEST_MS, SUPPRESSION_MONITORS,
@@ -18,7 +20,6 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::problem::FieldProblem;
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 fn labels(pairs: &[(&str, &str)]) -> Labels {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
@@ -192,13 +193,13 @@ fn suppression(
 ) -> Suppression {
     let (text, (starts_at, ends_at)) = (format!("{kind} {id}"), times);
     Suppression {
-        id: Uuid::from_u128(id),
+        id: SuppressionId::from_u128(id),
         kind,
         text,
         matchers,
         incident_id: None,
-        starts_at,
-        ends_at,
+        starts_at: ts(starts_at),
+        ends_at: ts(ends_at),
     }
 }
 
@@ -233,14 +234,19 @@ fn suppression_that_ends_last_is_chosen() {
     ];
     let at = |now| matching_suppression(&suppressions, &down(), now);
     let suppression = |until, kind, id, name: &str| {
-        Some(ActiveSuppression { until, kind, id: Uuid::from_u128(id), name: name.to_owned() })
+        Some(ActiveSuppression {
+            until,
+            kind,
+            id: SuppressionId::from_u128(id),
+            name: name.to_owned(),
+        })
     };
-    assert_eq!(at(-1), None);
-    assert_eq!(at(0), suppression(50, SuppressionKind::Silence, 1, "silence 1"));
-    assert_eq!(at(49), suppression(50, SuppressionKind::Silence, 1, "silence 1"));
-    assert_eq!(at(50), None, "the end is the first moment without it");
-    assert_eq!(at(60), suppression(70, SuppressionKind::Maintenance, 4, "maintenance 4"));
-    assert_eq!(matching_suppression(&suppressions[1..], &down(), 25).unwrap().until, 40);
+    assert_eq!(at(ts(-1)), None);
+    assert_eq!(at(ts(0)), suppression(ts(50), SuppressionKind::Silence, 1, "silence 1"));
+    assert_eq!(at(ts(49)), suppression(ts(50), SuppressionKind::Silence, 1, "silence 1"));
+    assert_eq!(at(ts(50)), None, "the end is the first moment without it");
+    assert_eq!(at(ts(60)), suppression(ts(70), SuppressionKind::Maintenance, 4, "maintenance 4"));
+    assert_eq!(matching_suppression(&suppressions[1..], &down(), ts(25)).unwrap().until, ts(40));
 }
 
 #[test]
@@ -257,11 +263,11 @@ fn invalid_suppression_names_the_field() {
         (matchers(json!({ "labels": { "": "x" } })), 0, 2_000, vec!["matchers.labels."]),
         (good.clone(), 2_000, 2_000, vec!["ends_at"]),
         (good.clone(), 0, 1_000, vec!["ends_at"]),
-        (good.clone(), 0, SUPPRESSION_LONGEST_MS + 1, vec!["ends_at"]),
+        (good.clone(), 0, SUPPRESSION_LONGEST_MS.as_millis() + 1, vec!["ends_at"]),
     ] {
         for kind in [SuppressionKind::Silence, SuppressionKind::Maintenance] {
             let one = suppression(kind, 1, matchers.clone(), (starts_at, ends_at));
-            assert_eq!(fields(&one.check(now)), expected, "{one:?}");
+            assert_eq!(fields(&one.check(ts(now))), expected, "{one:?}");
         }
     }
     for text in ["", " ", "a\nb", &"x".repeat(501)] {
@@ -270,7 +276,7 @@ fn invalid_suppression_names_the_field() {
         {
             let one = suppression(kind, 1, good.clone(), (0, 2_000));
             let one = Suppression { text: text.into(), ..one };
-            assert_eq!(fields(&one.check(now)), [field], "{text:?}");
+            assert_eq!(fields(&one.check(ts(now))), [field], "{text:?}");
         }
     }
 }
@@ -397,14 +403,18 @@ proptest! {
                 suppression(kind, id, matchers, (from, to))
             })
             .collect();
-        let suppression = matching_suppression(&suppressions, &facts, now);
+        let suppression = matching_suppression(&suppressions, &facts, ts(now));
         let ends = suppressions.iter().map(|one| (one.starts_at, one.ends_at, &one.matchers))
-            .filter(|(from, to, matchers)| *from <= now && now < *to && matchers.take(&facts))
+            .filter(|(from, to, matchers)| *from <= ts(now) && ts(now) < *to && matchers.take(&facts))
             .map(|(_, to, _)| to);
         prop_assert_eq!(suppression.as_ref().map(|suppression| suppression.until), ends.max());
         let mut reversed = suppressions.clone();
         reversed.reverse();
-        prop_assert_eq!(&suppression, &matching_suppression(&reversed, &facts, now), "order of rows");
+        prop_assert_eq!(
+            &suppression,
+            &matching_suppression(&reversed, &facts, ts(now)),
+            "order of rows"
+        );
         if let Some(suppression) = suppression {
             let stored: ActiveSuppression = serde_json::from_value(json!(suppression)).unwrap();
             prop_assert_eq!(stored, suppression);

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::Verdict::{Degraded, Down, Unknown, Up};
 use hyperverge_control_core::correlation::{CheckReport, SlotReport};
@@ -9,6 +10,7 @@ use hyperverge_control_core::history::{
     Arrival, CountedSuccesses, DistrustPeriod, History, PastAssignment, Place, RegionAbility,
     Revision, Revocation, Through,
 };
+use hyperverge_control_core::ids::{IncidentId, RegionId};
 use hyperverge_control_core::record::{
     Cause, KnownIncident, Mark, Record, Repair, Window, earlier_ends, record, repairs, rewrite,
 };
@@ -17,7 +19,6 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 const SECOND: i64 = 1_000;
 
@@ -26,7 +27,7 @@ fn revision(number: i64, second: i64, more: &Value) -> Revision {
         "timeout": "1s", "policy": { "stale_after": "10s" } });
     spec.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap();
-    Revision { number, spec, created_at: second * SECOND, deleted: false }
+    Revision { number, spec, created_at: ts(second * SECOND), deleted: false }
 }
 
 /// A text for each region, with a letter for each second: `.` succeeds, `x` fails, `s` is slow, `p`
@@ -36,12 +37,12 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
     let edited = edits.iter().zip(2..).map(|((at, more), number)| revision(number, *at, more));
     history.revisions.extend(edited);
     for (text, rank) in regions.iter().zip(0u128..) {
-        let region_id = Uuid::from_u128(rank);
+        let region_id = RegionId::from_u128(rank);
         let (name, agent_id) = (format!("r{rank}"), format!("agent-{rank}"));
         history.regions.push(Place {
             id: region_id,
             name,
-            first_agent_at: Some(0),
+            first_agent_at: Some(ts(0)),
             retired_at: None,
             private_from: None,
             private_until: None,
@@ -51,8 +52,8 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
             agent_id,
             revision: 1,
             first_slot: 0,
-            slots: Slots::new(0, SECOND),
-            assigned_at: 0,
+            slots: Slots::new(ts(0), ms(SECOND)),
+            assigned_at: ts(0),
             ended_at: None,
             predecessor_through: None,
         });
@@ -71,18 +72,11 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
                 _ => (Outcome::Fail, Some("status".to_owned())),
             };
             let (started_at, confirmation, message) = (slot * SECOND, None, None);
-            let check = CheckReport {
-                slot,
-                confirmation,
-                started_at,
-                outcome,
-                reason,
-                message,
-                failure: None,
-            };
-            let in_force = history.revisions.iter().rfind(|one| one.created_at <= started_at);
+            let check = CheckReport { slot, confirmation, started_at: ts(started_at), outcome, reason, message,
+                failure: None };
+            let in_force = history.revisions.iter().rfind(|one| one.created_at <= ts( started_at));
             history.arrivals.push(Arrival {
-                received_at: 0,
+                received_at: ts(0),
                 region_id,
                 revision: in_force.unwrap().number,
                 step: SlotReport::Check(check),
@@ -95,7 +89,7 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
 
 fn window(seconds: usize) -> Window {
     let end = seconds as i64 * SECOND;
-    Window { range: 0..end, read: 0..end, complete_through: end }
+    Window { range: ts(0)..ts(end), read: ts(0)..ts(end), complete_through: ts(end) }
 }
 
 fn whole(history: History, seconds: usize) -> Record {
@@ -106,7 +100,7 @@ fn whole(history: History, seconds: usize) -> Record {
 fn letters(changes: &[VerdictChange], seconds: usize) -> String {
     let letter = |second: usize| match hyperverge_control_core::record::verdict_at(
         changes,
-        second as i64 * SECOND,
+        ts(second as i64 * SECOND),
     ) {
         Some(Up) => '.',
         Some(Degraded) => 's',
@@ -158,42 +152,46 @@ fn pause_ends_an_outage_and_counts_as_no_time() {
     let edits = [(4, json!({ "enabled": false })), (7, json!({}))];
     let record = whole(history(&["..xxx   .."], &edits), 10);
     assert_eq!(letters(&record.changes, 10), "..xx    ..");
-    assert_eq!(record.outages[0].ended_at, Some(4 * SECOND));
+    assert_eq!(record.outages[0].ended_at, Some(ts(4 * SECOND)));
 }
 
 #[test]
 fn outage_goes_on_while_data_is_missing() {
     let record = whole(history(&["..xxx            xx..."], &[]), 22);
     let spans: Vec<_> = record.outages.iter().map(|it| (it.started_at, it.ended_at)).collect();
-    assert_eq!(spans, [(2 * SECOND, Some(19 * SECOND))]);
+    assert_eq!(spans, [(ts(2 * SECOND), Some(ts(19 * SECOND)))]);
 }
 
 #[test]
 fn revoked_and_distrusted_regions_count_as_they_did_then() {
     let regions = ["....xxxxxxxxxxxx....", "..                  "];
     let mut revoked = history(&regions, &[]);
-    let region_id = Uuid::from_u128(1);
-    revoked.revocations.push(Revocation { region_id, from: 8 * SECOND, until: None });
+    let region_id = RegionId::from_u128(1);
+    revoked.revocations.push(Revocation { region_id, from: ts(8 * SECOND), until: None });
     assert_eq!(letters(&whole(revoked, 20).changes, 20), "....????xxxxxxxx....");
 
     let mut distrusted = history(&["..xxxxxx.."], &[]);
     let (agent_id, until) = ("agent-0".to_owned(), Some(9 * SECOND));
-    distrusted.distrust_periods.push(DistrustPeriod { agent_id, from: 4 * SECOND, until });
+    distrusted.distrust_periods.push(DistrustPeriod {
+        agent_id,
+        from: ts(4 * SECOND),
+        until: until.map(ts),
+    });
     assert_eq!(letters(&whole(distrusted, 10).changes, 10), "..xx?????.");
 }
 
 #[test]
 fn results_that_a_revoked_agent_could_not_send_leave_no_gap() {
     let mut history = history(&["..xxxxxxxxxxxxxx....", "..xxx               "], &[]);
-    let region_id = Uuid::from_u128(1);
-    history.revocations.push(Revocation { region_id, from: 7 * SECOND, until: None });
+    let region_id = RegionId::from_u128(1);
+    history.revocations.push(Revocation { region_id, from: ts(7 * SECOND), until: None });
     assert_eq!(letters(&whole(history, 20).changes, 20), "..xxxxxxxxxxxxxx....");
 }
 
 #[test]
 fn counted_successes_end_an_outage() {
     let mut history = history(&["..xxx               "], &[]);
-    let region_id = Uuid::from_u128(0);
+    let region_id = RegionId::from_u128(0);
     history.successes.push(CountedSuccesses {
         region_id,
         revision: 1,
@@ -206,13 +204,13 @@ fn counted_successes_end_an_outage() {
 #[test]
 fn second_outage_of_an_absence_gets_its_own_incident() {
     let record = whole(history(&["..xxxx....xxx......."], &[]), 20);
-    let id = Uuid::from_u128(7);
+    let id = IncidentId::from_u128(7);
     let (ended_at, last_down_at) = (Some(18 * SECOND), Some(3 * SECOND));
     let live = [KnownIncident {
         id,
-        started_at: 2 * SECOND,
-        ended_at,
-        last_down_at,
+        started_at: ts(2 * SECOND),
+        ended_at: ended_at.map(ts),
+        last_down_at: last_down_at.map(ts),
         notified_at: None,
         flaps: false,
         is_rate: false,
@@ -220,8 +218,8 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
     }];
     let span = |end: i64| Repair::Span {
         incident_id: id,
-        started_at: Some(2 * SECOND),
-        recovered_at: Some(end * SECOND),
+        started_at: Some(ts(2 * SECOND)),
+        recovered_at: Some(ts(end * SECOND)),
     };
     let late = repairs(&record.outages, &live, &window(20), Cause::Late);
     assert_eq!(late, [span(6), Repair::Missing(&record.outages[1])]);
@@ -233,21 +231,25 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
 
 #[test]
 fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
-    let (id, started_at, last_down_at) = (Uuid::from_u128(7), 2 * SECOND, Some(17 * SECOND));
+    let (id, started_at, last_down_at) = (IncidentId::from_u128(7), 2 * SECOND, Some(17 * SECOND));
     let open = KnownIncident {
         id,
-        started_at,
+        started_at: ts(started_at),
         ended_at: None,
-        last_down_at,
+        last_down_at: last_down_at.map(ts),
         notified_at: None,
         flaps: false,
         is_rate: false,
         is_local: false,
     };
-    let span = Repair::Span { incident_id: id, started_at: Some(started_at), recovered_at: None };
+    let span =
+        Repair::Span { incident_id: id, started_at: Some(ts(started_at)), recovered_at: None };
     let outages = whole(history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
-    let split =
-        Repair::Split { recovered_at: 5 * SECOND, end: outages[0].end.unwrap(), next: &outages[2] };
+    let split = Repair::Split {
+        recovered_at: ts(5 * SECOND),
+        end: outages[0].end.unwrap(),
+        next: &outages[2],
+    };
     let repaired = repairs(&outages, std::slice::from_ref(&open), &window(20), Cause::Late);
     assert_eq!(repaired, [span.clone(), split, Repair::Missing(&outages[1])]);
 
@@ -266,13 +268,13 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
 
 #[test]
 fn incident_belongs_to_the_outage_in_which_people_were_notified() {
-    let id = Uuid::from_u128(7);
+    let id = IncidentId::from_u128(7);
     let waited = KnownIncident {
         id,
-        started_at: 2 * SECOND,
-        ended_at: Some(18 * SECOND),
-        last_down_at: Some(3 * SECOND),
-        notified_at: Some(12 * SECOND),
+        started_at: ts(2 * SECOND),
+        ended_at: Some(ts(18 * SECOND)),
+        last_down_at: Some(ts(3 * SECOND)),
+        notified_at: Some(ts(12 * SECOND)),
         flaps: false,
         is_rate: false,
         is_local: false,
@@ -281,7 +283,14 @@ fn incident_belongs_to_the_outage_in_which_people_were_notified() {
     let (started_at, recovered_at) = (Some(10 * SECOND), Some(13 * SECOND));
     assert_eq!(
         repairs(&outages, &[waited], &window(20), Cause::Late),
-        [Repair::Span { incident_id: id, started_at, recovered_at }, Repair::Missing(&outages[0])]
+        [
+            Repair::Span {
+                incident_id: id,
+                started_at: started_at.map(ts),
+                recovered_at: recovered_at.map(ts)
+            },
+            Repair::Missing(&outages[0])
+        ]
     );
 }
 
@@ -293,11 +302,11 @@ fn overlap_of_scattered_failures_is_no_news() {
 
 #[test]
 fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
-    let (id, started_at, ended_at) = (Uuid::from_u128(7), 2 * SECOND, Some(8 * SECOND));
+    let (id, started_at, ended_at) = (IncidentId::from_u128(7), 2 * SECOND, Some(8 * SECOND));
     let local = [KnownIncident {
         id,
-        started_at,
-        ended_at,
+        started_at: ts(started_at),
+        ended_at: ended_at.map(ts),
         last_down_at: None,
         notified_at: None,
         flaps: false,
@@ -308,18 +317,20 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let outages = whole(history.clone(), 10).outages;
     let repaired = repairs(&outages, &local, &window(10), Cause::Change);
     assert_eq!(repaired, [Repair::Missing(&outages[0])]);
-    let until_delivery = [KnownIncident { ended_at: Some(60 * SECOND), ..local[0].clone() }];
-    let cut = Repair::Span { incident_id: id, started_at: None, recovered_at: Some(8 * SECOND) };
+    let until_delivery = [KnownIncident { ended_at: Some(ts(60 * SECOND)), ..local[0].clone() }];
+    let cut =
+        Repair::Span { incident_id: id, started_at: None, recovered_at: Some(ts(8 * SECOND)) };
     let failures = whole(history.clone(), 10).failures;
     let ends = earlier_ends((&failures, &outages), &until_delivery, &window(10), Cause::Late);
     assert_eq!(ends, [cut]);
 
-    for arrival in history.arrivals.iter_mut().filter(|one| one.region_id == Uuid::from_u128(1)) {
+    for arrival in history.arrivals.iter_mut().filter(|one| one.region_id == RegionId::from_u128(1))
+    {
         let SlotReport::Check(check) = &mut arrival.step else { panic!("a check") };
-        check.started_at += 1_500;
+        check.started_at += ms(1_500);
     }
     let outages = whole(history, 10).outages;
-    assert_eq!((outages[0].started_at, outages[0].ended_at), (5_500, Some(7_000)));
+    assert_eq!((outages[0].started_at, outages[0].ended_at), (ts(5_500), Some(ts(7_000))));
     assert_eq!(repairs(&outages, &local, &window(10), Cause::Change), []);
 }
 
@@ -328,9 +339,9 @@ fn local_incident_ends_when_its_failing_regions_are_up() {
     let end = |regions: &[&str], is_local| {
         let Record { failures, outages, .. } = whole(history(regions, &[]), 20);
         let live = KnownIncident {
-            id: Uuid::from_u128(7),
-            started_at: 2 * SECOND,
-            ended_at: Some(18 * SECOND),
+            id: IncidentId::from_u128(7),
+            started_at: ts(2 * SECOND),
+            ended_at: Some(ts(18 * SECOND)),
             last_down_at: None,
             notified_at: None,
             flaps: false,
@@ -338,7 +349,7 @@ fn local_incident_ends_when_its_failing_regions_are_up() {
             is_local,
         };
         match earlier_ends((&failures, &outages), &[live], &window(20), Cause::Change)[..] {
-            [Repair::Span { recovered_at, .. }] => recovered_at.map(|at| at / SECOND),
+            [Repair::Span { recovered_at, .. }] => recovered_at.map(|at| at.as_millis() / SECOND),
             _ => None,
         }
     };
@@ -372,18 +383,18 @@ fn checks_of_an_agent_that_missed_an_edit_count_for_the_same_target() {
 fn region_that_went_offline_in_an_earlier_outage_prolongs_no_later_one() {
     let regions = ["..xxx...........xxx...", "..xxx...........xxxx..", "..xxx                 "];
     let outages = whole(history(&regions, &[]), 22).outages;
-    assert_eq!(outages[1].ended_at, Some(19 * SECOND));
+    assert_eq!(outages[1].ended_at, Some(ts(19 * SECOND)));
 }
 
 #[test]
 fn outage_at_the_end_of_a_window_takes_no_later_incident() {
     let outages = whole(history(&["..xxxx"], &[]), 6).outages;
-    let (id, started_at, last_down_at) = (Uuid::from_u128(7), 30 * SECOND, Some(31 * SECOND));
+    let (id, started_at, last_down_at) = (IncidentId::from_u128(7), 30 * SECOND, Some(31 * SECOND));
     let later = KnownIncident {
         id,
-        started_at,
+        started_at: ts(started_at),
         ended_at: None,
-        last_down_at,
+        last_down_at: last_down_at.map(ts),
         notified_at: None,
         flaps: false,
         is_rate: false,
@@ -395,7 +406,7 @@ fn outage_at_the_end_of_a_window_takes_no_later_incident() {
 #[test]
 fn outage_beside_an_offline_region_ends_with_its_down_time() {
     let regions = ["..xxxxxxxxxxxxxx....", "..xxxxxxxxxxxxxxx...", "..xx                "];
-    assert_eq!(whole(history(&regions, &[]), 20).outages[0].ended_at, Some(16 * SECOND));
+    assert_eq!(whole(history(&regions, &[]), 20).outages[0].ended_at, Some(ts(16 * SECOND)));
 }
 
 #[test]
@@ -406,12 +417,13 @@ fn edit_during_a_recovery_keeps_the_end_of_a_warning() {
 
 #[test]
 fn time_whose_results_are_deleted_is_not_computed() {
-    let mark = Mark { cause: Cause::Upgrade, from: 0, until: 900 * SECOND, marked_at: 0 };
+    let mark =
+        Mark { cause: Cause::Upgrade, from: ts(0), until: ts(900 * SECOND), marked_at: ts(0) };
     let revisions = [revision(1, 0, &json!({}))];
     let start = |kept| {
-        mark.window(&revisions, kept * SECOND, mark.until, mark.until).map(|it| it.range.start)
+        mark.window(&revisions, ts(kept * SECOND), mark.until, mark.until).map(|it| it.range.start)
     };
-    assert_eq!([start(0), start(100), start(900)], [Some(0), Some(115 * SECOND), None]);
+    assert_eq!([start(0), start(100), start(900)], [Some(ts(0)), Some(ts(115 * SECOND)), None]);
 }
 
 fn region_text() -> impl Strategy<Value = String> {
@@ -433,21 +445,26 @@ proptest! {
         let all = history(&regions.iter().map(String::as_str).collect::<Vec<_>>(), &[]);
         let now = 120 * SECOND;
         let mut arrived = History { arrivals: Vec::new(), ..all.clone() };
-        arrived.abilities.iter_mut().for_each(|ability| ability.able_at = Some(0));
-        let mut stored: Vec<VerdictChange> = vec![(0, Some(Unknown))];
+        arrived.abilities.iter_mut().for_each(|ability| ability.able_at = Some(ts(0)));
+        let mut stored: Vec<VerdictChange> = vec![(ts(0), Some(Unknown))];
         for batch in order {
-            let (region_id, from) = (Uuid::from_u128(batch as u128 % 3), batch / 3 * 10);
+            let (region_id, from) = (RegionId::from_u128(batch as u128 % 3), batch / 3 * 10);
             let of_batch = |one: &&Arrival| one.region_id == region_id && (from..from + 10).contains(&one.step.slot());
             arrived.arrivals.extend(all.arrivals.iter().filter(of_batch).cloned());
-            let mark = Mark { cause: Cause::Late, from: from * SECOND, until: now, marked_at: now };
-            let mut window = mark.window(&all.revisions, 0, now, now).unwrap();
+            let mark = Mark {
+                cause: Cause::Late,
+                from: ts(from * SECOND),
+                until: ts(now),
+                marked_at: ts(now),
+            };
+            let mut window = mark.window(&all.revisions, ts(0), ts(now), ts(now)).unwrap();
             let read = |window: &Window| {
                 let mut read = arrived.clone();
-                read.arrivals.retain(|one| window.read.contains(&(one.step.slot() * SECOND)));
+                read.arrivals.retain(|one| window.read.contains(&ts(one.step.slot() * SECOND)));
                 read
             };
             if hyperverge_control_core::record::may_have_rate(&read(&window), &stored, mark.cause) {
-                window = window.widened(&all.revisions, 0, now);
+                window = window.widened(&all.revisions, ts(0), ts(now));
             }
             let computed = record(read(&window), &stored, &window);
             if let Some(changes) = rewrite(&stored, &computed.changes, &window.range).changes {
@@ -457,8 +474,8 @@ proptest! {
         }
         let expected = whole(all, 120).changes;
         prop_assert_eq!(letters(&stored, 120), letters(&expected, 120));
-        let spent = Timeline::of(&stored).spent(0..now);
+        let spent = Timeline::of(&stored).spent(ts(0)..ts(now));
         let TimeSpent { up, degraded, down, unknown, .. } = spent;
-        prop_assert_eq!(up + degraded + down + unknown, now);
+        prop_assert_eq!(up + degraded + down + unknown, ms(now));
     }
 }

@@ -5,6 +5,7 @@
 //! were found to fail before the gateway was. They were announced one by one then. Now the gateway is,
 //! alone. Who changes a rule so that other plans are right writes them into these files.
 
+use crate::units::ts;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{Input, Plan, Send, plan};
 use serde::Deserialize;
@@ -28,7 +29,7 @@ fn recorded_inputs_lead_to_the_recorded_plans() {
         let mut notifications = 0;
         for (index, line) in lines.lines().enumerate() {
             let recorded: Decision = serde_json::from_str(line).expect("a decision");
-            let made = plan(&recorded.input, recorded.now);
+            let made = plan(&recorded.input, ts(recorded.now));
             let opens = |send: &&Send| !send.quiet && send.kind == NoticeKind::Opened;
             notifications += made.sends.iter().filter(opens).count();
             if made != recorded.plan {

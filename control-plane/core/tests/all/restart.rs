@@ -2,24 +2,26 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{MonitorRegion, RegionAssignment, Scope, Verdict};
 use hyperverge_control_core::evaluation::{
     MonitorChanges, MonitorSnapshot, MonitorState, Outdated, RegionReports, WatchedMonitor,
     evaluate, plan_recheck,
 };
+use hyperverge_control_core::ids::{MonitorId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
 use std::sync::Arc;
-use uuid::Uuid;
 
-const EDITED_AT: i64 = 100_000;
+const EDITED_AT: Timestamp = Timestamp::from_millis(100_000);
 
-fn seat(region: &str, complete_through: Option<i64>) -> MonitorRegion {
+fn seat(region: &str, complete_through: Option<Timestamp>) -> MonitorRegion {
     let held = RegionAssignment {
         revision: 2,
-        first_slot: EDITED_AT / 1_000,
-        slots: Slots::new(0, 1_000),
+        first_slot: EDITED_AT.as_secs(),
+        slots: Slots::new(ts(0), ms(1_000)),
         predecessor_through: None,
         complete_through,
         distrusted: false,
@@ -36,17 +38,17 @@ fn seat(region: &str, complete_through: Option<i64>) -> MonitorRegion {
     }
 }
 
-fn evaluate_at(now: i64, east_reported: bool) -> MonitorChanges {
-    evaluate(&mut snapshot(now, east_reported), &[], 0, now)
+fn evaluate_at(now: Timestamp, east_reported: bool) -> MonitorChanges {
+    evaluate(&mut snapshot(now, east_reported), &[], ms(0), now)
 }
 
 /// A monitor that was down in `east` before the edit. The other regions are up.
-fn snapshot(now: i64, east_reported: bool) -> MonitorSnapshot {
+fn snapshot(now: Timestamp, east_reported: bool) -> MonitorSnapshot {
     let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "1s",
         "timeout": "1s", "policy": {"stale_after": "10s"}}"#;
     let east = seat("east", east_reported.then_some(now));
     let monitor = WatchedMonitor {
-        monitor_id: Uuid::nil(),
+        monitor_id: MonitorId::nil(),
         revision: 2,
         revised_at: Some(EDITED_AT),
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
@@ -54,11 +56,11 @@ fn snapshot(now: i64, east_reported: bool) -> MonitorSnapshot {
         recent: Default::default(),
     };
     let state = MonitorState {
-        monitor_id: Uuid::nil(),
+        monitor_id: MonitorId::nil(),
         generation: 1,
         verdict: Verdict::Up,
         scope: Some(Scope::Local),
-        since: 0,
+        since: ts(0),
         turns: Vec::new(),
         settle_until: None,
         recovered_at: None,
@@ -73,64 +75,67 @@ fn snapshot(now: i64, east_reported: bool) -> MonitorSnapshot {
 
 #[test]
 fn incident_waits_for_the_first_result_after_an_edit() {
-    let waiting = evaluate_at(EDITED_AT + 2_000, false);
+    let waiting = evaluate_at(EDITED_AT + ms(2_000), false);
     assert_eq!((waiting.change, waiting.state), (None, None));
 
-    let recovered = evaluate_at(EDITED_AT + 3_000, true);
+    let recovered = evaluate_at(EDITED_AT + ms(3_000), true);
     assert_eq!(recovered.change.unwrap().summary, "shop is up again after 13s");
     assert!(recovered.is_recovery_uncertain);
 }
 
 #[test]
 fn incident_stays_open_while_its_failing_region_has_no_data() {
-    assert_eq!(evaluate_at(EDITED_AT + 10_000, false).change, None);
+    assert_eq!(evaluate_at(EDITED_AT + ms(10_000), false).change, None);
 }
 
 #[test]
 fn missing_data_counts_from_the_end_of_a_delay() {
-    let now = EDITED_AT + 600_000;
+    let now = EDITED_AT + ms(600_000);
     let opens = |delayed_until| {
         let mut silent =
             MonitorSnapshot { incident: None, delayed_until, ..snapshot(EDITED_AT, true) };
         (silent.state.verdict, silent.state.since) = (Verdict::Unknown, EDITED_AT);
-        evaluate(&mut silent, &[], 0, now).change.is_some()
+        evaluate(&mut silent, &[], ms(0), now).change.is_some()
     };
-    assert_eq!([None, Some(now - 300_000), Some(now - 299_000)].map(opens), [true, true, false]);
+    assert_eq!(
+        [None, Some(now - ms(300_000)), Some(now - ms(299_000))].map(opens),
+        [true, true, false]
+    );
 }
 
 #[test]
 fn recovery_without_a_time_waits_for_the_record() {
-    let now = EDITED_AT + 600_000;
+    let now = EDITED_AT + ms(600_000);
     let mut stalled = snapshot(now, true);
     stalled.state.verdict = Verdict::Unknown;
     stalled.incident.as_mut().unwrap().widest_down = Some(Scope::Global);
-    let changes = evaluate(&mut stalled, &[], 0, now);
+    let changes = evaluate(&mut stalled, &[], ms(0), now);
     assert_eq!(changes.recovered_at, Some(now));
-    assert_eq!(changes.outdated, Some(Outdated { from: 90_000, is_late: true }));
+    assert_eq!(changes.outdated, Some(Outdated { from: ts(90_000), is_late: true }));
 }
 
 #[test]
 fn recovery_without_a_time_is_uncertain_after_any_verdict() {
-    let now = EDITED_AT + 600_000;
+    let now = EDITED_AT + ms(600_000);
     let is_uncertain = |(verdict, recovered_at)| {
         let mut stalled = snapshot(now, true);
         (stalled.state.verdict, stalled.state.recovered_at) = (verdict, recovered_at);
         stalled.incident.as_mut().unwrap().widest_down = Some(Scope::Global);
         let batch = RegionReports {
-            region_id: Uuid::nil(),
+            region_id: RegionId::nil(),
             reports: Vec::new(),
             newest_before: None,
             failing_agent: None,
         };
-        evaluate(&mut stalled, &[batch], 0, now).is_recovery_uncertain
+        evaluate(&mut stalled, &[batch], ms(0), now).is_recovery_uncertain
     };
-    let before = [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - 5_000))];
+    let before = [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - ms(5_000)))];
     assert_eq!(before.map(is_uncertain), [true, true, false]);
 }
 
 #[test]
 fn unconfirmed_failure_of_a_daily_check_is_checked_again() {
-    let now = EDITED_AT + 2_000;
+    let now = EDITED_AT + ms(2_000);
     let recheck = |interval: &str, failures: u32| {
         let mut daily = MonitorSnapshot { incident: None, ..snapshot(now, true) };
         let spec =
@@ -139,12 +144,12 @@ fn unconfirmed_failure_of_a_daily_check_is_checked_again() {
         let row = json!({ "revision": 2, "state": "up", "failures": failures, "successes": 0,
             "newest_slot": 101, "newest_at": now, "observed_at": now });
         daily.monitor.seats[0].row = Some(serde_json::from_value(row).unwrap());
-        let mut changes = evaluate(&mut daily, &[], 0, now);
+        let mut changes = evaluate(&mut daily, &[], ms(0), now);
         plan_recheck(&daily, &mut changes, now);
         changes.state.and_then(|state| state.recheck).map(|recheck| recheck.at - now)
     };
     assert_eq!(
         [recheck("24h", 1), recheck("24h", 0), recheck("60s", 1)],
-        [Some(10_000), None, None]
+        [Some(ms(10_000)), None, None]
     );
 }

@@ -1,8 +1,10 @@
 //! Step 4: which rows are accepted.
 
+use crate::units::{ms, ts};
 use bytes::Bytes;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
+use hyperverge_control_core::ids::{BootId, ConfirmationId, MonitorId};
 use hyperverge_control_core::results::{
     AcceptedRow, AssignedSlots, ConfirmationOrder, RejectedRow, RowValidator,
 };
@@ -14,22 +16,24 @@ const NOW: i64 = 1_000_000;
 
 fn validator(undated: bool) -> RowValidator {
     let span = |first_slot, last_slot| AssignedSlots {
-        monitor_id: Uuid::from_u128(1),
+        monitor_id: MonitorId::from_u128(1),
         revision: 3,
-        slots: Slots { anchor_ms: 500, interval_ms: 1_000, first_due_ms: None },
+        slots: Slots { anchor_ms: ts(500), interval_ms: ms(1_000), first_due_ms: None },
         first_slot,
         last_slot,
     };
     let ordered = ConfirmationOrder {
-        monitor_id: Uuid::from_u128(1),
+        monitor_id: MonitorId::from_u128(1),
         revision: 3,
         failures: 2,
-        asked_at: 40_600,
+        asked_at: ts(40_600),
     };
-    let of_another = ConfirmationOrder { monitor_id: Uuid::from_u128(9), ..ordered };
-    let ordered = [(Uuid::from_u128(7), ordered), (Uuid::from_u128(8), of_another)].into();
-    let undated = undated.then_some(Uuid::max());
-    RowValidator::new([span(10, Some(20)), span(30, None)], ordered, undated, NOW)
+    let of_another = ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..ordered };
+    let ordered =
+        [(ConfirmationId::from_u128(7), ordered), (ConfirmationId::from_u128(8), of_another)]
+            .into();
+    let undated = undated.then_some(BootId::max());
+    RowValidator::new([span(10, Some(20)), span(30, None)], ordered, undated, ts(NOW))
 }
 
 fn undated() -> RowValidator {
@@ -125,8 +129,8 @@ fn each_broken_rule_is_named() {
 fn confirmation_result_needs_an_earlier_order() {
     let rows = validator(false);
     let fit = rows.row(&of_confirmation()).unwrap();
-    assert_eq!((fit.row.burst_id, fit.row.burst_index), (Uuid::from_u128(7), 2));
-    let mark = ConfirmationMark { id: Uuid::from_u128(7), index: 2 };
+    assert_eq!((fit.row.burst_id, fit.row.burst_index), (ConfirmationId::from_u128(7), 2));
+    let mark = ConfirmationMark { id: ConfirmationId::from_u128(7), index: 2 };
     assert!(
         matches!(fit.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == mark)
     );
@@ -193,14 +197,14 @@ fn what_was_observed_is_not_missed() {
 #[test]
 fn agent_that_missed_an_edit_reports_the_earlier_revision_while_it_has_the_monitor() {
     let span = |revision, first_slot, last_slot| AssignedSlots {
-        monitor_id: Uuid::from_u128(1),
+        monitor_id: MonitorId::from_u128(1),
         revision,
-        slots: Slots { anchor_ms: 500, interval_ms: 1_000, first_due_ms: None },
+        slots: Slots { anchor_ms: ts(500), interval_ms: ms(1_000), first_due_ms: None },
         first_slot,
         last_slot: Some(last_slot),
     };
     let assigned = [span(3, 10, 20), span(4, 21, 50)];
-    let validator = RowValidator::new(assigned, [].into(), None, NOW);
+    let validator = RowValidator::new(assigned, [].into(), None, ts(NOW));
     assert!(validator.row(&row(50)).is_ok());
     assert_eq!(validator.row(&row(51)).unwrap_err().field, "slot");
 }

@@ -1,10 +1,13 @@
 //! Packed days hold what was stored, but for the last digits of durations.
 
+use crate::units::{ms, ts, ts_us, us};
 use hyperverge_control_core::history::Through;
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{
     Chart, DAY_US, Day, PointState, Step, StoredCheck, Summary, lane, packed_timings,
 };
+use hyperverge_control_core::time::{Micros, TimeDelta};
 use hyperverge_protocol::wire;
 use proptest::prelude::*;
 use prost::Message;
@@ -17,18 +20,18 @@ const DAY: i64 = 20_000;
 fn check(due_us: i64, outcome: i64, took_us: i64) -> StoredCheck {
     StoredCheck {
         agent_id: "a".repeat(64),
-        received_at: due_us / 1_000 + 1_234,
-        through: Through::Said(due_us / 1_000 + 900),
+        received_at: ts(due_us / 1_000 + 1_234),
+        through: Through::Said(ts(due_us / 1_000 + 900)),
         row: NewResult {
             revision: 1,
             slot: due_us / 30_000_000,
-            due_us,
-            started_us: due_us + 2_000,
-            ended_us: due_us + 2_000 + took_us,
+            due_us: ts_us(due_us),
+            started_us: ts_us(due_us + 2_000),
+            ended_us: ts_us(due_us + 2_000 + took_us),
             outcome,
             reason: (outcome != OK).then(|| "status".to_owned()),
             message: (outcome != OK).then(|| "answered 500".to_owned()),
-            processing_us: Some(took_us),
+            processing_us: Some(us(took_us)),
             address: Some("192.0.2.7:443".to_owned()),
             status: Some(200),
             sample: (outcome != OK).then(|| due_us.to_le_bytes().to_vec()),
@@ -39,7 +42,7 @@ fn check(due_us: i64, outcome: i64, took_us: i64) -> StoredCheck {
 }
 
 fn slot(number: i64) -> i64 {
-    DAY * DAY_US + number * 30_000_000
+    DAY * DAY_US.as_micros() + number * 30_000_000
 }
 
 fn any_check() -> impl Strategy<Value = StoredCheck> {
@@ -51,20 +54,24 @@ fn any_check() -> impl Strategy<Value = StoredCheck> {
         let mut one = check(slot(number) + burst_index * 7, outcome, took);
         let row = &mut one.row;
         row.burst_index = burst_index;
-        row.burst_id = if burst_index > 0 { Uuid::from_u128(5) } else { Uuid::nil() };
-        row.started_us = row.due_us + late * 1_000;
-        row.ended_us = row.started_us + took;
-        [row.resolve_us, row.connect_us, row.tls_us, row.processing_us, row.transfer_us] = phases;
+        row.burst_id =
+            if burst_index > 0 { ConfirmationId::from_u128(5) } else { ConfirmationId::nil() };
+        row.started_us = row.due_us + us(late * 1_000);
+        row.ended_us = row.started_us + us(took);
+        [row.resolve_us, row.connect_us, row.tls_us, row.processing_us, row.transfer_us] =
+            phases.map(|phase| phase.map(us));
         row.details = is_long.then(|| vec![7; 300]);
         row.certificate_expires_s = is_long.then_some(2_000_000_000);
-        one.received_at = row.due_us / 1_000 + arrived;
-        one.through = behind.map_or(Through::Unsaid, |ms| Through::Said(one.received_at - ms));
+        one.received_at = row.due_us.to_millis() + ms(arrived);
+        one.through = behind.map_or(Through::Unsaid, |ms| {
+            Through::Said(one.received_at - TimeDelta::from_millis(ms))
+        });
         one
     })
 }
 
 fn stored(day: &Day) -> Vec<StoredCheck> {
-    day.checks().iter().map(|one| day.stored(one, Uuid::nil())).collect()
+    day.checks().iter().map(|one| day.stored(one, MonitorId::nil())).collect()
 }
 
 fn near(packed: Option<i64>, exact: Option<i64>) -> bool {
@@ -87,22 +94,31 @@ proptest! {
         let found = stored(&back);
         prop_assert_eq!(found.len(), checks.len());
         for (found, check) in found.into_iter().zip(checks) {
-            prop_assert!((0..100).contains(&(check.received_at - found.received_at)));
+            prop_assert!((ms(0)..ms(100)).contains(&(check.received_at - found.received_at)));
             match (found.through, check.through) {
                 (Through::Said(found), Through::Said(notified)) => {
-                    prop_assert!((0..1_200).contains(&(notified - found)), "{found} {notified}");
+                    prop_assert!(
+                        (ms(0)..ms(1_200)).contains(&(notified - found)),
+                        "{found} {notified}"
+                    );
                 }
                 (found, notified) => prop_assert_eq!(found, notified),
             }
             let (found, check) = (found.row, check.row);
             prop_assert_eq!(found.started_us, check.started_us);
             let took = |row: &NewResult| Some(row.ended_us - row.started_us);
-            prop_assert!(near(took(&found), took(&check)));
+            prop_assert!(near(
+                took(&found).map(Micros::as_micros),
+                took(&check).map(Micros::as_micros)
+            ));
             let phases = |row: &NewResult| {
                 [row.resolve_us, row.connect_us, row.tls_us, row.processing_us, row.transfer_us]
             };
             for (found, exact) in phases(&found).into_iter().zip(phases(&check)) {
-                prop_assert!(near(found, exact), "{found:?} {exact:?}");
+                prop_assert!(
+                    near(found.map(Micros::as_micros), exact.map(Micros::as_micros)),
+                    "{found:?} {exact:?}"
+                );
             }
             let rest = NewResult {
                 ended_us: check.ended_us, resolve_us: check.resolve_us, connect_us: check.connect_us,
@@ -174,8 +190,11 @@ fn what_may_end_an_incident_arrives_to_the_millisecond() {
     let mut day = Day::default();
     day.add((0..40).map(|number| check(slot(number), if number == 3 { FAIL } else { OK }, 500)));
     let found = stored(&Day::unpack(&day.pack()).expect("readable"));
-    let arrived = |number: i64| found[number as usize].received_at - slot(number) / 1_000;
-    assert_eq!([arrived(2), arrived(3), arrived(19), arrived(20)], [1_200, 1_234, 1_234, 1_200]);
+    let arrived = |number: i64| found[number as usize].received_at - ms(slot(number) / 1_000);
+    assert_eq!(
+        [arrived(2), arrived(3), arrived(19), arrived(20)],
+        [ts(1_200), ts(1_234), ts(1_234), ts(1_200)]
+    );
 }
 
 #[test]
@@ -194,11 +213,11 @@ fn a_check_takes_a_few_bytes() {
         let mut one = check(slot(number), OK, 0);
         let phases = [900.0, 20_000.0, 41_000.0, 26_000.0, 300.0].map(&mut around);
         let row = &mut one.row;
-        row.started_us = row.due_us + around(1_500.0) / 1_000 * 1_000;
-        row.ended_us = row.started_us + phases.iter().sum::<i64>() + 40;
+        row.started_us = row.due_us + us(around(1_500.0) / 1_000 * 1_000);
+        row.ended_us = row.started_us + us(phases.iter().sum::<i64>()) + us(40);
         [row.resolve_us, row.connect_us, row.tls_us, row.processing_us, row.transfer_us] =
-            phases.map(Some);
-        one.received_at = row.due_us / 1_000 + around(600.0);
+            phases.map(us).map(Some);
+        one.received_at = row.due_us.to_millis() + ms(around(600.0));
         one
     });
     let mut day = Day::default();
@@ -220,7 +239,7 @@ fn a_summary_has_the_numbers_of_its_day() {
     let counts = summary.quarters.each_ref().map(|quarter| (quarter.ok, quarter.failed));
     assert_eq!(counts, [(720, 0), (0, 720), (0, 0), (0, 0)]);
     let quarter_us = DAY_US / 4;
-    let mut chart = Chart::new(DAY * DAY_US, quarter_us, 4);
+    let mut chart = Chart::new(ts_us(0) + DAY * DAY_US, quarter_us, 4);
     for (place, quarter) in summary.quarters.iter().enumerate() {
         chart.add_quarter(Summary::begins_us(DAY, place), quarter);
     }
@@ -228,18 +247,18 @@ fn a_summary_has_the_numbers_of_its_day() {
     let points = chart.points();
     let states = points.iter().map(|point| point.state).collect::<Vec<_>>();
     assert_eq!(states[..3], [PointState::Up, PointState::Down, PointState::Unknown]);
-    assert!(near(points[0].p95, Some(50_000)), "{:?}", points[0]);
-    assert!(near(points[0].phases[3], Some(50_000)));
+    assert!(near(points[0].p95.map(Micros::as_micros), Some(50_000)), "{:?}", points[0]);
+    assert!(near(points[0].phases[3].map(Micros::as_micros), Some(50_000)));
     assert_eq!((points[1].p95, points[1].failed), (None, 720));
 }
 
 #[test]
 fn a_chart_counts_each_check_where_it_was_due() {
-    let mut chart = Chart::new(0, 60_000_000, 3);
+    let mut chart = Chart::new(ts_us(0), us(60_000_000), 3);
     for (due_us, outcome) in
         [(0, OK), (30_000_000, FAIL), (60_000_000, OK), (200_000_000, OK), (-1, OK)]
     {
-        chart.add_check(due_us, outcome, Step::of(Some(100)), [Step::NONE; 5]);
+        chart.add_check(ts_us(due_us), outcome, Step::of(Some(us(100))), [Step::NONE; 5]);
     }
     let points = chart.points();
     let seen: Vec<_> =
@@ -253,10 +272,16 @@ fn a_lane_joins_checks_that_say_the_same() {
     let outcomes = [(0, OK), (1, OK), (2, FAIL), (3, FAIL), (4, OK), (14, OK)];
     let checks = outcomes.map(|(number, outcome)| check(slot(number), outcome, 500)).into();
     let at = |number: i64| slot(number) / 1_000;
-    let spans = lane(checks, 90_000, (at(0), at(15)));
+    let spans = lane(checks, ms(90_000), (ts(at(0)), ts(at(15))));
     let seen: Vec<_> = spans
         .iter()
-        .map(|span| (span.state.as_str(), (span.from - at(0)) / 1_000, (span.to - at(0)) / 1_000))
+        .map(|span| {
+            (
+                span.state.as_str(),
+                (span.from - ts(at(0))).as_secs(),
+                (span.to - ts(at(0))).as_secs(),
+            )
+        })
         .collect();
     let wanted = [
         ("up", 0, 60),
@@ -273,12 +298,12 @@ proptest! {
     fn timings_equal_those_of_the_whole_day(checks in proptest::collection::vec(any_check(), 0..60)) {
         let mut day = Day::default();
         day.add(checks);
-        let range = slot(500) / 1_000..slot(2_500) / 1_000;
+        let range = ts(slot(500) / 1_000)..ts(slot(2_500) / 1_000);
         let found = packed_timings(&day.pack(), &range).unwrap();
         let found = found.iter().map(|it| (it.due_at, Step::of(it.duration_us)));
         let judged = day.checks().iter().filter(|it| it.burst_index == 0 && day.outcome(it) <= FAIL);
         let wanted = judged.map(|it| {
-            (it.due_us / 1_000, if day.outcome(it) == FAIL { Step::NONE } else { it.duration() })
+            (it.due_us.to_millis(), if day.outcome(it) == FAIL { Step::NONE } else { it.duration() })
         });
         prop_assert!(found.eq(wanted.filter(|(at, _)| range.contains(at))));
     }
@@ -286,7 +311,7 @@ proptest! {
 
 #[test]
 fn greatest_change_shows_a_quick_region_that_is_slow_for_half_the_time() {
-    let steps = |ms: [i64; 5]| ms.map(|ms| (ms > 0).then_some(ms * 1_000)).to_vec();
+    let steps = |ms: [i64; 5]| ms.map(|ms| (ms > 0).then_some(Micros::from_millis(ms))).to_vec();
     let regions = [steps([300, 300, 300, 300, 0]), steps([45, 45, 195, 195, 0]), steps([0; 5])];
     let changes = hyperverge_control_core::series::greatest_change(&regions);
     assert_eq!(changes, [Some(1.0), Some(1.0), Some(4.0), Some(4.0), None]);

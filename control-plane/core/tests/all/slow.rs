@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
     CheckReport, MonitorRegion, Newest, RegionAssignment, Scope, SlotReport, Verdict,
@@ -9,12 +10,12 @@ use hyperverge_control_core::correlation::{
 use hyperverge_control_core::evaluation::{
     MonitorSnapshot, MonitorState, RegionReports, WatchedMonitor, evaluate,
 };
+use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::incident::{Change, EventKind};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use serde_json::json;
 use std::sync::Arc;
-use uuid::Uuid;
 
 const INTERVAL_MS: i64 = 30_000;
 
@@ -22,12 +23,13 @@ fn seat((number, region): (u128, &str)) -> MonitorRegion {
     let held = RegionAssignment {
         revision: 1,
         first_slot: 0,
-        slots: Slots::new(0, INTERVAL_MS),
+        slots: Slots::new(ts(0), ms(INTERVAL_MS)),
         predecessor_through: None,
-        complete_through: Some(INTERVAL_MS),
+        complete_through: Some(ts(INTERVAL_MS)),
         distrusted: false,
     };
-    let (region, region_id, held) = (region.to_owned(), Some(Uuid::from_u128(number)), Some(held));
+    let (region, region_id, held) =
+        (region.to_owned(), Some(RegionId::from_u128(number)), Some(held));
     MonitorRegion { region, region_id, held, row: None, differs: None, no_vote: None, rate: None }
 }
 
@@ -35,7 +37,7 @@ fn snapshot(recover_after: u32) -> MonitorSnapshot {
     let spec = json!({ "name": "shop", "target": "https://example.com/", "interval": "30s",
         "policy": { "recover_after": recover_after, "failure_rate": false } });
     let monitor = WatchedMonitor {
-        monitor_id: Uuid::nil(),
+        monitor_id: MonitorId::nil(),
         revision: 1,
         revised_at: None,
         spec: Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap()),
@@ -43,11 +45,11 @@ fn snapshot(recover_after: u32) -> MonitorSnapshot {
         recent: Default::default(),
     };
     let state = MonitorState {
-        monitor_id: Uuid::nil(),
+        monitor_id: MonitorId::nil(),
         generation: 1,
         verdict: Verdict::Up,
         scope: None,
-        since: 0,
+        since: ts(0),
         turns: Vec::new(),
         settle_until: None,
         recovered_at: None,
@@ -71,7 +73,7 @@ fn report(letter: char, slot: i64, started_at: i64) -> SlotReport {
     SlotReport::Check(CheckReport {
         slot,
         confirmation: None,
-        started_at,
+        started_at: ts(started_at),
         outcome,
         reason,
         message,
@@ -86,7 +88,7 @@ fn store(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
     let widest_down = before.as_ref().and_then(|open| open.widest_down).max(down);
     let open = json!({ "verdict": change.verdict, "scope": change.scope, "cause": change.cause,
         "regions": change.regions, "started_at": change.started_at, "changed_at": now,
-        "opened_at": before.map_or(now, |open| open.opened_at), "widest_down": widest_down,
+        "opened_at": before.map_or(now, |open| open.opened_at.as_millis()), "widest_down": widest_down,
         "paged": widest_down.is_some(), "opening_waits": false, "told_quietly": true,
         "details": change.details() });
     let open = serde_json::from_value(open).unwrap();
@@ -100,14 +102,14 @@ fn changes(recover_after: u32, rounds: &str) -> Vec<Change> {
         for (index, letter) in round.chars().enumerate() {
             let now = slot * INTERVAL_MS + 10_000 * index as i64;
             let seat = &mut snapshot.monitor.seats[index];
-            seat.held.as_mut().unwrap().complete_through = Some(now);
+            seat.held.as_mut().unwrap().complete_through = Some(ts(now));
             let reports = RegionReports {
                 region_id: seat.region_id.unwrap(),
                 reports: vec![report(letter, slot, now)],
-                newest_before: Some(Newest { slot: slot - 1, started_at: now - INTERVAL_MS }),
+                newest_before: Some(Newest { slot: slot - 1, started_at: ts(now - INTERVAL_MS) }),
                 failing_agent: None,
             };
-            let evaluated = evaluate(&mut snapshot, &[reports], 0, now);
+            let evaluated = evaluate(&mut snapshot, &[reports], ms(0), ts(now));
             snapshot.state = evaluated.state.unwrap_or(snapshot.state);
             evaluated.change.iter().for_each(|change| store(&mut snapshot, change, now));
             changes.extend(evaluated.change);
@@ -126,7 +128,7 @@ fn one_slow_region_is_a_local_incident_until_it_is_up() {
     let [opened, resolved] = &changes[..] else { panic!("{changes:#?}") };
     assert_eq!(opened.summary, "shop is slow in 1 of 3 regions (east): takes 2 s");
     assert_eq!((opened.verdict, opened.scope), (Verdict::Up, Scope::Local));
-    assert_eq!(opened.started_at, INTERVAL_MS);
+    assert_eq!(opened.started_at, ts(INTERVAL_MS));
     assert!(opened.intent.is_some_and(|intent| intent.quiet));
     assert_eq!(resolved.summary, "shop is up again after 3m 30s; it was: takes 2 s");
 }

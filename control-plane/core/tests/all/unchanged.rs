@@ -2,27 +2,29 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::evaluation::{
     MonitorSnapshot, MonitorState, Rechecks, WatchedMonitor, evaluate, unchanged_until,
 };
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, from_value, json};
 use std::sync::Arc;
-use uuid::Uuid;
 
-const NOW: i64 = 3_005_000;
+const NOW: Timestamp = Timestamp::from_millis(3_005_000);
 
 /// A monitor of one region, which checks every 30 s. Its newest result is a failure at `failed_at`.
-fn snapshot(state: &str, failed_at: i64) -> MonitorSnapshot {
+fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
     let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "30s"}"#;
     let held = json!({ "revision": 1, "first_slot": 0, "complete_through": NOW,
         "slots": { "anchor_ms": 0, "interval_ms": 30_000 } });
     let row = json!({ "revision": 1, "state": state, "since": 1_000, "failures": 1, "successes": 0,
-        "newest_slot": failed_at / 30_000, "observed_at": failed_at, "reason": "status" });
+        "newest_slot": failed_at.as_millis() / 30_000, "observed_at": failed_at, "reason": "status" });
     let seat = json!({ "region": "east", "held": held, "row": row });
     let monitor = WatchedMonitor {
-        monitor_id: Uuid::nil(),
+        monitor_id: MonitorId::nil(),
         revision: 1,
         revised_at: None,
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
@@ -35,11 +37,11 @@ fn snapshot(state: &str, failed_at: i64) -> MonitorSnapshot {
         "regions": [{ "region": "east", "state": "down", "reason": "status" }] });
     let incident = from_value(if is_down { incident } else { Value::Null }).unwrap();
     let state = MonitorState {
-        monitor_id: Uuid::nil(),
+        monitor_id: MonitorId::nil(),
         generation: 1,
         verdict: if is_down { Verdict::Down } else { Verdict::Up },
         scope: is_down.then_some(Scope::Global),
-        since: 1_000,
+        since: ts(1_000),
         turns: Vec::new(),
         settle_until: None,
         recovered_at: None,
@@ -49,46 +51,50 @@ fn snapshot(state: &str, failed_at: i64) -> MonitorSnapshot {
 }
 
 fn seconds(mut snapshot: MonitorSnapshot, rechecks: Rechecks) -> Option<i64> {
-    let mut changes = evaluate(&mut snapshot, &[], 0, NOW);
+    let mut changes = evaluate(&mut snapshot, &[], ms(0), NOW);
     assert_eq!(changes.change, None);
     rechecks.plan(&snapshot, &mut changes, NOW);
-    unchanged_until(&snapshot, &changes, rechecks, NOW).map(|until| (until - NOW) / 1_000)
+    unchanged_until(&snapshot, &changes, rechecks, NOW).map(|until| (until - NOW).as_secs())
 }
 
 #[test]
 fn lasting_outage_waits_ten_minutes_unless_it_is_checked_again() {
     let both = [Rechecks::Refused, Rechecks::Possible];
-    assert_eq!(both.map(|it| seconds(snapshot("down", NOW - 5_000), it)), [Some(600), Some(8)]);
+    assert_eq!(both.map(|it| seconds(snapshot("down", NOW - ms(5_000)), it)), [Some(600), Some(8)]);
 }
 
 #[test]
 fn outage_with_missed_slots_is_evaluated_before_its_results_are_stale() {
-    let after = |age| seconds(snapshot("down", NOW - age), Rechecks::Refused);
+    let after = |age| seconds(snapshot("down", NOW - ms(age)), Rechecks::Refused);
     assert_eq!([35_000, 75_000, 85_000].map(after), [Some(25), Some(8), None]);
 }
 
 #[test]
 fn first_failure_waits_for_its_next_result() {
-    assert_eq!(seconds(snapshot("up", NOW - 5_000), Rechecks::Possible), Some(60));
+    assert_eq!(seconds(snapshot("up", NOW - ms(5_000)), Rechecks::Possible), Some(60));
 }
 
 #[test]
 fn change_of_an_incident_needs_no_second_evaluation() {
-    let mut opening = snapshot("up", NOW - 5_000);
-    opening.monitor.seats = snapshot("down", NOW - 5_000).monitor.seats;
-    let changes = evaluate(&mut opening, &[], 0, NOW);
+    let mut opening = snapshot("up", NOW - ms(5_000));
+    opening.monitor.seats = snapshot("down", NOW - ms(5_000)).monitor.seats;
+    let changes = evaluate(&mut opening, &[], ms(0), NOW);
     assert!(changes.change.is_some());
-    assert_eq!(unchanged_until(&opening, &changes, Rechecks::Refused, NOW), Some(NOW + 600_000));
+    assert_eq!(
+        unchanged_until(&opening, &changes, Rechecks::Refused, NOW),
+        Some(NOW + ms(600_000))
+    );
 }
 
 #[test]
 fn unknown_monitor_is_not_up_while_newer_results_are_arriving() {
     let verdict = |behind_ms, last_batch_ms| {
-        let mut snapshot = snapshot("up", NOW - behind_ms);
+        let mut snapshot = snapshot("up", NOW - ms(behind_ms));
         (snapshot.state.verdict, snapshot.delayed_until) =
-            (Verdict::Unknown, Some(NOW - last_batch_ms));
-        snapshot.monitor.seats[0].held.as_mut().unwrap().complete_through = Some(NOW - behind_ms);
-        evaluate(&mut snapshot, &[], 0, NOW).state.map(|state| state.verdict)
+            (Verdict::Unknown, Some(NOW - ms(last_batch_ms)));
+        snapshot.monitor.seats[0].held.as_mut().unwrap().complete_through =
+            Some(NOW - ms(behind_ms));
+        evaluate(&mut snapshot, &[], ms(0), NOW).state.map(|state| state.verdict)
     };
     assert_eq!(
         [verdict(60_000, 0), verdict(5_000, 0), verdict(60_000, 20_000)],

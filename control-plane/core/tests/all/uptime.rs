@@ -1,6 +1,8 @@
 //! Uptime equals what one gets by asking of each millisecond.
 
+use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::{
     PastIncident, State, TimeSpent, Timeline, VerdictChange, rebuild,
 };
@@ -9,11 +11,11 @@ use std::ops::Range;
 
 fn by_brute_force(
     changes: &[VerdictChange],
-    windows: &[Range<i64>],
-    range: Range<i64>,
+    windows: &[Range<Timestamp>],
+    range: Range<Timestamp>,
 ) -> TimeSpent {
     let mut spent = TimeSpent::default();
-    for at in range {
+    for at in (range.start.as_millis()..range.end.as_millis()).map(ts) {
         let Some((_, Some(verdict))) = changes.iter().rfind(|(since, _)| *since <= at) else {
             continue;
         };
@@ -24,7 +26,7 @@ fn by_brute_force(
             Verdict::Down => &mut spent.down,
             Verdict::Unknown => &mut spent.unknown,
         };
-        *time += 1;
+        *time += ms(1);
     }
     spent
 }
@@ -41,10 +43,11 @@ proptest! {
         windows in proptest::collection::vec((0i64..1_000, 0i64..200), 0..6),
         from in 0i64..1_000, length in 0i64..1_000,
     ) {
-        let changes: Vec<VerdictChange> = changes.into_iter().collect();
-        let windows: Vec<Range<i64>> =
-            windows.into_iter().map(|(start, length)| start..start + length).collect();
-        let range = from..from + length;
+        let changes: Vec<VerdictChange> =
+            changes.into_iter().map(|(at, verdict)| (ts(at), verdict)).collect();
+        let windows: Vec<Range<Timestamp>> =
+            windows.into_iter().map(|(start, length)| ts(start)..ts(start + length)).collect();
+        let range = ts(from)..ts(from + length);
         let found = Timeline::of(&changes).covered(&windows, State::Maintenance).spent(range.clone());
         prop_assert_eq!(found, by_brute_force(&changes, &windows, range));
     }
@@ -52,22 +55,28 @@ proptest! {
 
 #[test]
 fn uptime_is_rounded_down_and_leaves_out_what_nobody_knows() {
-    let spent =
-        TimeSpent { up: 9_999_999, down: 1, unknown: 50, maintenance: 7, degraded: 0, excluded: 3 };
+    let spent = TimeSpent {
+        up: ms(9_999_999),
+        down: ms(1),
+        unknown: ms(50),
+        maintenance: ms(7),
+        degraded: ms(0),
+        excluded: ms(3),
+    };
     assert_eq!(spent.uptime(), Some(0.999_999));
-    assert_eq!(TimeSpent { down: 0, ..spent }.uptime(), Some(1.0));
-    assert_eq!(TimeSpent { unknown: 5, ..TimeSpent::default() }.uptime(), None);
+    assert_eq!(TimeSpent { down: ms(0), ..spent }.uptime(), Some(1.0));
+    assert_eq!(TimeSpent { unknown: ms(5), ..TimeSpent::default() }.uptime(), None);
 }
 
 #[test]
 fn the_past_is_made_of_incidents_while_somebody_watched() {
     let incident = |started_at, known_at, resolved_at| PastIncident {
         started_at,
-        verdicts: vec![(known_at, Verdict::Down), (known_at + 10, Verdict::Degraded)],
+        verdicts: vec![(known_at, Verdict::Down), (known_at + ms(10), Verdict::Degraded)],
         resolved_at,
     };
-    let incidents = [incident(150, 160, Some(300)), incident(900, 910, None)];
-    let changes = rebuild(&[100..400, 600..1_000], &incidents);
+    let incidents = [incident(ts(150), ts(160), Some(ts(300))), incident(ts(900), ts(910), None)];
+    let changes = rebuild(&[ts(100)..ts(400), ts(600)..ts(1_000)], &incidents);
     let (up, down, degraded) = (Some(Verdict::Up), Some(Verdict::Down), Some(Verdict::Degraded));
     let wanted = [
         (100, up),
@@ -80,11 +89,13 @@ fn the_past_is_made_of_incidents_while_somebody_watched() {
         (920, degraded),
         (1_000, None),
     ];
-    assert_eq!(changes, wanted);
+    assert_eq!(changes, wanted.map(|(at, verdict)| (ts(at), verdict)));
 }
 
 fn timeline(changes: &[(i64, State)], maintenance: Range<i64>) -> Timeline {
-    Timeline::from_iter(changes.iter().copied()).covered(&[maintenance], State::Maintenance)
+    let maintenance = ts(maintenance.start)..ts(maintenance.end);
+    Timeline::from_iter(changes.iter().map(|&(at, state)| (ts(at), state)))
+        .covered(&[maintenance], State::Maintenance)
 }
 
 #[test]
@@ -92,12 +103,12 @@ fn maintenance_hides_neither_good_nor_bad_time_of_another_monitor() {
     let (up, down) = (State::Up, State::Down);
     let planned = timeline(&[(0, up), (20, down), (50, up)], 10..60);
     let failing = timeline(&[(0, up), (40, down), (70, up)], 0..0);
-    let time = TimeSpent { up: 70, down: 30, ..TimeSpent::default() };
-    assert_eq!(Timeline::worst([&planned, &failing]).spent(0..100), time);
+    let time = TimeSpent { up: ms(70), down: ms(30), ..TimeSpent::default() };
+    assert_eq!(Timeline::worst([&planned, &failing]).spent(ts(0)..ts(100)), time);
 }
 
 #[test]
 fn maintenance_does_not_count_before_the_first_check() {
-    let time = TimeSpent { up: 40, maintenance: 10, ..TimeSpent::default() };
-    assert_eq!(timeline(&[(50, State::Up)], 10..60).spent(0..100), time);
+    let time = TimeSpent { up: ms(40), maintenance: ms(10), ..TimeSpent::default() };
+    assert_eq!(timeline(&[(50, State::Up)], 10..60).spent(ts(0)..ts(100)), time);
 }

@@ -1,22 +1,24 @@
 //! Which agents are at fault themselves.
 
+use crate::units::ms;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::{
     Agent, FRESH_MS, Input, Look, MIN_DISTRUST_MS, Plan, Watch, plan,
 };
 use std::collections::BTreeSet;
 
-const NOW: i64 = 1_000_000;
+const NOW: Timestamp = Timestamp::from_millis(1_000_000);
 
 /// Ten sites seen by three agents; `fails` says which agent fails which site. One
 /// look every four seconds, the first site's the newest, everybody's at once.
 fn input(fails: impl Fn(usize, usize) -> bool) -> Input {
     let agents = ["a", "b", "c"];
-    let at = |site: usize| NOW - site as i64 * 4_000;
+    let at = |site: usize| NOW - ms(site as i64 * 4_000);
     let look = |agent: usize, site: usize| Look {
         agent: agents[agent].to_owned(),
         failing_since: fails(agent, site).then_some(at(site)),
-        well_since: (!fails(agent, site)).then_some(at(site) - 60_000),
+        well_since: (!fails(agent, site)).then_some(at(site) - ms(60_000)),
         at: at(site),
     };
     Input {
@@ -26,7 +28,7 @@ fn input(fails: impl Fn(usize, usize) -> bool) -> Input {
                 host: format!("www.site-{site}.example"),
                 network: None,
                 needed: 2,
-                settles_ms: 25_000,
+                settles_ms: ms(25_000),
                 seats: (0..agents.len()).map(|agent| look(agent, site)).collect(),
             })
             .collect(),
@@ -35,12 +37,12 @@ fn input(fails: impl Fn(usize, usize) -> bool) -> Input {
 }
 
 /// It fails since, and looked last, at these times.
-fn fail(look: &mut Look, since: i64, at: i64) {
+fn fail(look: &mut Look, since: Timestamp, at: Timestamp) {
     *look = Look { agent: look.agent.clone(), failing_since: Some(since), well_since: None, at };
 }
 
 /// It is well since, and looked last, at these times.
-fn succeed(look: &mut Look, since: i64, at: i64) {
+fn succeed(look: &mut Look, since: Timestamp, at: Timestamp) {
     *look = Look { agent: look.agent.clone(), failing_since: None, well_since: Some(since), at };
 }
 
@@ -55,14 +57,14 @@ fn an_agent_that_fails_what_others_see_well_loses_its_vote_at_once() {
     assert_eq!(plan.lose, ["a"]);
     assert_eq!(plan.open[0].subject, SubjectKind::Agent);
     assert_eq!((plan.open[0].contradicted, plan.open[0].compared), (3, 10));
-    assert_eq!(plan.open[0].since, Some(NOW - 8_000));
+    assert_eq!(plan.open[0].since, Some(NOW - ms(8_000)));
 }
 
 #[test]
 fn what_has_failed_here_for_long_is_no_sudden_break() {
     let mut blocked = input(|agent, site| agent == 0 && site < 3);
     for watch in &mut blocked.watches[..3] {
-        watch.seats[0].failing_since = Some(NOW - FRESH_MS - 1);
+        watch.seats[0].failing_since = Some(NOW - FRESH_MS - ms(1));
     }
     assert!(plan(&blocked, NOW).is_empty());
 }
@@ -81,8 +83,8 @@ fn an_outage_of_which_others_have_old_looks_is_no_agents_fault() {
     for (site, watch) in outage.watches.iter_mut().enumerate() {
         for (agent, look) in watch.seats.iter_mut().enumerate() {
             match site % 3 == agent {
-                true => fail(look, NOW - 1_000, NOW - 1_000),
-                false => succeed(look, NOW - 90_000, NOW - 40_000),
+                true => fail(look, NOW - ms(1_000), NOW - ms(1_000)),
+                false => succeed(look, NOW - ms(90_000), NOW - ms(40_000)),
             }
         }
     }
@@ -96,8 +98,8 @@ fn who_looked_before_it_failed_is_no_witness() {
     for (site, watch) in outage.watches.iter_mut().enumerate() {
         for (agent, look) in watch.seats.iter_mut().enumerate() {
             match agent == 0 && site < 3 {
-                true => fail(look, NOW - 10_000, NOW - 10_000),
-                false => succeed(look, NOW - 90_000, NOW - 30_000),
+                true => fail(look, NOW - ms(10_000), NOW - ms(10_000)),
+                false => succeed(look, NOW - ms(90_000), NOW - ms(30_000)),
             }
         }
     }
@@ -105,23 +107,23 @@ fn who_looked_before_it_failed_is_no_witness() {
     // Once the others have looked there since and see it well, it is the agent's own fault.
     let mut fault = outage.clone();
     for watch in &mut fault.watches[..3] {
-        watch.seats[1].at = NOW - 9_000;
+        watch.seats[1].at = NOW - ms(9_000);
     }
     // One that looks at it now may fail it as well, and it takes two to make it down.
     assert!(plan(&fault, NOW).is_empty());
     let mut all = fault.clone();
-    all.watches[..3].iter_mut().for_each(|watch| watch.seats[2].at = NOW - 8_000);
+    all.watches[..3].iter_mut().for_each(|watch| watch.seats[2].at = NOW - ms(8_000));
     assert_eq!(plan(&all, NOW).lose, ["a"]);
     // It is not waited for without end, nor where each may speak for itself.
     let mut late = fault.clone();
-    late.watches[..3].iter_mut().for_each(|watch| watch.settles_ms = 9_999);
+    late.watches[..3].iter_mut().for_each(|watch| watch.settles_ms = ms(9_999));
     assert_eq!(plan(&late, NOW).lose, ["a"]);
     let mut any = fault.clone();
     any.watches[..3].iter_mut().for_each(|watch| watch.needed = 1);
     assert_eq!(plan(&any, NOW).lose, ["a"]);
     // Or they fail it too.
     for watch in &mut outage.watches[..3] {
-        fail(&mut watch.seats[1], NOW - 9_000, NOW - 9_000);
+        fail(&mut watch.seats[1], NOW - ms(9_000), NOW - ms(9_000));
     }
     assert!(plan(&outage, NOW).is_empty());
 }
@@ -131,21 +133,21 @@ fn who_looks_last_when_an_outage_ends_is_not_at_fault() {
     // All failed three targets for a minute; since then all but a have looked again.
     let mut over = input(|_, _| false);
     for watch in &mut over.watches[..3] {
-        fail(&mut watch.seats[0], NOW - 60_000, NOW - 9_000);
-        succeed(&mut watch.seats[1], NOW - 6_000, NOW - 6_000);
-        succeed(&mut watch.seats[2], NOW - 3_000, NOW - 3_000);
+        fail(&mut watch.seats[0], NOW - ms(60_000), NOW - ms(9_000));
+        succeed(&mut watch.seats[1], NOW - ms(6_000), NOW - ms(6_000));
+        succeed(&mut watch.seats[2], NOW - ms(3_000), NOW - ms(3_000));
     }
     assert!(plan(&over, NOW).is_empty());
     // It looks too, and fails still.
     for watch in &mut over.watches[..3] {
-        fail(&mut watch.seats[0], NOW - 60_000, NOW - 2_000);
+        fail(&mut watch.seats[0], NOW - ms(60_000), NOW - ms(2_000));
     }
     assert_eq!(plan(&over, NOW).lose, ["a"]);
     // What the others answered to its failure stands when they look once more.
     for watch in &mut over.watches[..3] {
-        fail(&mut watch.seats[0], NOW - 9_000, NOW - 9_000);
-        succeed(&mut watch.seats[1], NOW - 8_000, NOW - 1_000);
-        succeed(&mut watch.seats[2], NOW - 8_000, NOW - 1_000);
+        fail(&mut watch.seats[0], NOW - ms(9_000), NOW - ms(9_000));
+        succeed(&mut watch.seats[1], NOW - ms(8_000), NOW - ms(1_000));
+        succeed(&mut watch.seats[2], NOW - ms(8_000), NOW - ms(1_000));
     }
     assert_eq!(plan(&over, NOW).lose, ["a"]);
 }
@@ -160,7 +162,7 @@ fn one_region_that_is_well_does_not_take_the_votes_of_a_quorum() {
     assert_eq!((said.lose.len(), said.regain), (0, vec!["a".to_owned()]));
     // What a failed for long before is its own.
     for watch in &mut outage.watches {
-        watch.seats[0].failing_since = Some(watch.seats[1].at - watch.settles_ms - 1);
+        watch.seats[0].failing_since = Some(watch.seats[1].at - watch.settles_ms - ms(1));
     }
     assert_eq!(plan(&outage, NOW).lose, ["b"]);
 }
@@ -184,9 +186,9 @@ fn who_looks_last_is_not_at_fault_where_some_were_well_all_along() {
     // Two of three failed three targets for a minute, and b has not looked again.
     let mut over = input(|_, _| false);
     for watch in &mut over.watches[..3] {
-        succeed(&mut watch.seats[0], NOW - 3_000, NOW - 3_000);
-        fail(&mut watch.seats[1], NOW - 60_000, NOW - 9_000);
-        succeed(&mut watch.seats[2], NOW - 90_000, NOW - 2_000);
+        succeed(&mut watch.seats[0], NOW - ms(3_000), NOW - ms(3_000));
+        fail(&mut watch.seats[1], NOW - ms(60_000), NOW - ms(9_000));
+        succeed(&mut watch.seats[2], NOW - ms(90_000), NOW - ms(2_000));
     }
     assert!(plan(&over, NOW).is_empty());
 }
@@ -195,17 +197,17 @@ fn who_looks_last_is_not_at_fault_where_some_were_well_all_along() {
 fn who_is_at_fault_says_nothing_about_the_others() {
     // a breaks; c has lost its vote before, and has failed all it looks at for long.
     let mut broken = input(|agent, site| agent == 2 || (agent == 0 && site < 3));
-    broken.agents[2].distrusted_at = Some(NOW - 1_000);
+    broken.agents[2].distrusted_at = Some(NOW - ms(1_000));
     broken.open.insert((SubjectKind::Agent, "c".to_owned()));
     for watch in &mut broken.watches {
-        watch.seats[2].failing_since = Some(NOW - 600_000);
+        watch.seats[2].failing_since = Some(NOW - ms(600_000));
     }
     let mut many = broken.watches.clone();
     // c is busier than b.
     for (number, watch) in many.iter_mut().enumerate() {
         watch.host = format!("www.other-{number}.example");
         watch.seats.retain(|look| look.agent == "c");
-        watch.seats[0].at = NOW - 1_000;
+        watch.seats[0].at = NOW - ms(1_000);
     }
     broken.watches.extend(many);
     assert_eq!(plan(&broken, NOW).lose, ["a"]);
@@ -228,7 +230,7 @@ fn trust_comes_back_to_who_watches_little_or_is_blocked_here_and_there() {
     // Four of ten have been blocked for it since long before its fault.
     let mut blocked = distrusted(input(|agent, site| agent == 0 && site < 4));
     for watch in &mut blocked.watches[..4] {
-        watch.seats[0].failing_since = Some(lost - 3_600_000);
+        watch.seats[0].failing_since = Some(lost - ms(3_600_000));
     }
     assert_eq!(plan(&blocked, NOW).regain, ["a"]);
     let recent = distrusted(input(|agent, site| agent == 0 && site < 4));
@@ -287,14 +289,14 @@ fn trust_comes_back_on_evidence_only() {
     well.open.clone_from(&broken.open);
     let healed = plan(&well, NOW);
     assert_eq!((healed.regain.len(), healed.close.len()), (1, 1));
-    well.agents[0].distrusted_at = Some(lost + 1);
+    well.agents[0].distrusted_at = Some(lost + ms(1));
     assert!(plan(&well, NOW).is_empty(), "not so fast");
     // Looks from before say nothing, nor does silence, nor another that is at fault.
     let mut slow = input(|agent, site| agent == 0 && site < 1);
     slow.agents.clone_from(&broken.agents);
     slow.open.clone_from(&broken.open);
     for watch in &mut slow.watches[1..] {
-        watch.seats[0].at = lost - 1;
+        watch.seats[0].at = lost - ms(1);
     }
     assert!(plan(&slow, NOW).is_empty());
     let silent = Input { watches: Vec::new(), ..broken.clone() };
@@ -303,7 +305,7 @@ fn trust_comes_back_on_evidence_only() {
     both.agents.clone_from(&broken.agents);
     both.open.clone_from(&broken.open);
     for watch in &mut both.watches {
-        watch.seats[0].failing_since = Some(NOW - 600_000);
+        watch.seats[0].failing_since = Some(NOW - ms(600_000));
     }
     assert!(!plan(&both, NOW).regain.contains(&"a".to_owned()));
     let mut idle = silent;
@@ -325,7 +327,7 @@ fn a_region_whose_agents_broke_together_is_one_incident() {
     let together = plan(&both, NOW);
     assert_eq!(together.lose, ["a", "a2"]);
     assert_eq!(subjects(together), [SubjectKind::Region]);
-    both.agents[0].distrusted_at = Some(NOW - 5_000);
+    both.agents[0].distrusted_at = Some(NOW - ms(5_000));
     both.open.insert((SubjectKind::Agent, "a".to_owned()));
     let later = plan(&both, NOW);
     assert!(later.close.is_empty(), "what is told of an agent stays the agent's");

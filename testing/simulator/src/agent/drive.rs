@@ -302,7 +302,7 @@ impl Process {
                     (phase, (at.boot_ms - phase).div_euclid(it.interval_ms) + 1)
                 };
                 Assigned {
-                    monitor: monitor.id,
+                    monitor: monitor.id.as_uuid(),
                     revision: it.revision.unsigned_abs(),
                     anchor_ms,
                     interval_ms: it.interval_ms,

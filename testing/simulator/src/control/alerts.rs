@@ -6,10 +6,12 @@ use super::incidents::{id_of, number_of};
 use super::note::{Note, SentNotice};
 use super::paging;
 use crate::world::cast::Cast;
+use hyperverge_control_core::ids;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
     AlertKey, AlertMessage, AlertSnapshot, Outbox, RecipientResolver, compare,
 };
+use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// `waits`: how long the incidents that are announced now were to wait, ms.
@@ -18,7 +20,7 @@ pub(super) fn settle(
     (cast, recipients): (&Cast, &RecipientResolver),
     (incidents, waits): (BTreeSet<IncidentId>, &BTreeMap<IncidentId, i64>),
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     if incidents.is_empty() {
         return;
@@ -73,7 +75,12 @@ fn related(db: &Database, mut found: BTreeSet<IncidentId>) -> BTreeSet<IncidentI
     }
 }
 
-fn snapshot(db: &Database, cast: &Cast, ids: &BTreeSet<IncidentId>, now: i64) -> AlertSnapshot {
+fn snapshot(
+    db: &Database,
+    cast: &Cast,
+    ids: &BTreeSet<IncidentId>,
+    now: Timestamp,
+) -> AlertSnapshot {
     let mut snapshot = AlertSnapshot { announced_since: Some(now), ..AlertSnapshot::default() };
     for (id, row) in ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?))) {
         snapshot.paging.incidents.insert(id_of(id), row.stored(cast, id));
@@ -82,7 +89,7 @@ fn snapshot(db: &Database, cast: &Cast, ids: &BTreeSet<IncidentId>, now: i64) ->
         };
         snapshot.paging.monitors.extend(paging::monitor_of(row).map(facts));
         snapshot.held.extend(db.held.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
-        snapshot.waiting.extend(db.waiting(id).next().map(|_| id_of(id)));
+        snapshot.waiting.extend(db.waiting(id).next().map(|_| id_of::<ids::IncidentId>(id)));
     }
     let is_loaded = |id| ids.contains(&number_of(id));
     let groups = db.groups.iter().filter(|(_, group)| is_loaded(group.lead_incident_id));

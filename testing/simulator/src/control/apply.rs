@@ -3,17 +3,18 @@
 use super::database::{Database, IncidentId, IntentRow};
 use super::incidents::number_of;
 use super::note::{Joined, Note};
+use hyperverge_control_core::ids;
 use hyperverge_control_core::incident::Finding;
 use hyperverge_control_core::paging::{Membership, PagingChanges, Plan, StoredGroup, TimelineNote};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Writes everything. Returns how long each incident of [`Plan::sends`] was to wait, ms.
 pub(super) fn apply(
     db: &mut Database,
     changes: PagingChanges,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> BTreeMap<IncidentId, i64> {
     let sends =
         changes.plan.sends.iter().map(|send| (number_of(send.incident_id), send.event_number));
@@ -87,7 +88,12 @@ pub(super) fn alter(
 }
 
 /// Notes how incidents came into groups.
-fn joined(db: &Database, plan: &Plan, formed: &BTreeMap<Uuid, StoredGroup>, notes: &mut Vec<Note>) {
+fn joined(
+    db: &Database,
+    plan: &Plan,
+    formed: &BTreeMap<ids::IncidentId, StoredGroup>,
+    notes: &mut Vec<Note>,
+) {
     use hyperverge_control_core::paging::GroupRef;
     let listed: Vec<_> = plan.forms.iter().flat_map(|form| form.lists()).collect();
     for join in listed.iter().chain(&plan.joins) {
@@ -107,7 +113,7 @@ fn joined(db: &Database, plan: &Plan, formed: &BTreeMap<Uuid, StoredGroup>, note
 }
 
 /// Writes a line of an incident's timeline.
-pub(super) fn write(db: &mut Database, note: &TimelineNote, now: i64) {
+pub(super) fn write(db: &mut Database, note: &TimelineNote, now: Timestamp) {
     alter(db, number_of(note.incident_id), |row| {
         row.last_event += 1;
         row.changed_at = now;

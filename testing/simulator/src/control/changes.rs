@@ -10,6 +10,7 @@ use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::incident::{Ending, end as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Changes a monitor; without a specification it is deleted.
@@ -18,7 +19,7 @@ pub(super) fn change(
     cast: &Cast,
     (monitor, after): (MonitorIndex, Option<&MonitorSpec>),
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     let before = &cast.monitors[monitor].spec;
     let how = match after {
@@ -49,7 +50,7 @@ fn end(
     cast: &Cast,
     (monitor, ending): (MonitorIndex, Ending),
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     let spec = &cast.monitors[monitor].spec;
     let mut recovered_at = None;
@@ -69,7 +70,14 @@ fn end(
         db.monitor_states.put(monitor, next);
         if from != to {
             let evaluation = Box::new(evaluate(Vec::new(), spec.policy.quorum));
-            notes.push(Note::Verdict { monitor, from, to, scope, since: now, evaluation });
+            notes.push(Note::Verdict {
+                monitor,
+                from,
+                to,
+                scope,
+                since: now.as_millis(),
+                evaluation,
+            });
         }
     }
     (0..cast.regions.len()).for_each(|region| db.region_states.remove(&(monitor, region)));

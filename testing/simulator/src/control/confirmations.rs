@@ -10,7 +10,9 @@ use hyperverge_control_core::correlation::confirmation::{Last, RECHECK_ORIGIN, W
 use hyperverge_control_core::evaluation::{
     ConfirmationBudget, ConfirmationTarget, MonitorChanges, WatchedMonitor, confirm as decide,
 };
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::ConfirmationOrder;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultBatch;
@@ -23,10 +25,10 @@ pub(super) fn confirm(
     cast: &Cast,
     evaluated: &[(WatchedMonitor, MonitorChanges)],
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     let began = || evaluated.iter().filter(|(_, changes)| changes.may_ask());
-    let monitor_of = |id: &Uuid| cast.monitor_by_id.get(id).copied();
+    let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
     let monitors: Vec<MonitorIndex> =
         began().filter_map(|(monitor, _)| monitor_of(&monitor.monitor_id)).collect();
     if monitors.is_empty() {
@@ -81,7 +83,12 @@ pub(super) fn confirm(
     }
 }
 
-fn budget(db: &Database, cast: &Cast, monitors: &[MonitorIndex], now: i64) -> ConfirmationBudget {
+fn budget(
+    db: &Database,
+    cast: &Cast,
+    monitors: &[MonitorIndex],
+    now: Timestamp,
+) -> ConfirmationBudget {
     let recent =
         db.confirmations.iter().rev().take_while(|(_, row)| row.asked_at > now - WINDOW_MS);
     let recent = recent.map(|(_, row)| {
@@ -100,7 +107,7 @@ fn budget(db: &Database, cast: &Cast, monitors: &[MonitorIndex], now: i64) -> Co
 }
 
 /// A monitor's newest confirmation, as decisions see it.
-pub(super) fn last(row: &ConfirmationRow, now: i64) -> Last {
+pub(super) fn last(row: &ConfirmationRow, now: Timestamp) -> Last {
     Last { asked_at: row.asked_at, active: !row.settled && row.expires_at > now }
 }
 
@@ -121,7 +128,7 @@ fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<Confirmatio
 }
 
 /// Closes the open round of a monitor.
-pub(super) fn end(db: &mut Database, monitor: MonitorIndex, now: i64) {
+pub(super) fn end(db: &mut Database, monitor: MonitorIndex, now: Timestamp) {
     let mut recent =
         db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
     let newest = recent.find(|(_, row)| row.monitor == monitor).map(|(id, _)| *id);
@@ -136,7 +143,7 @@ fn settle(db: &mut Database, confirmation: u64) {
 }
 
 /// The scheduler signs every order that waits for it.
-pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: i64) {
+pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: Timestamp) {
     let unsigned: Vec<((u64, RegionIndex), OrderRow)> = db
         .confirmations
         .iter()
@@ -161,7 +168,7 @@ pub(super) fn open_orders(
     db: &Database,
     cast: &Cast,
     agent: AgentIndex,
-    now: i64,
+    now: Timestamp,
 ) -> Vec<(u64, Burst)> {
     let region = cast.agents[agent].region;
     let recent = db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
@@ -178,20 +185,20 @@ pub(super) fn open_orders(
 }
 
 /// No confirmation holds for longer, ms.
-const OLDEST_MS: i64 = 600_000;
+const OLDEST_MS: TimeDelta = TimeDelta::from_mins(10);
 
-fn holds(confirmation: &ConfirmationRow, now: i64) -> bool {
+fn holds(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
     !confirmation.settled && confirmation.expires_at > now
 }
 
 fn order_of(cast: &Cast, id: u64, confirmation: &ConfirmationRow) -> Burst {
     Burst {
         id: Uuid::from_u128(u128::from(id)),
-        monitor: cast.monitors[confirmation.monitor].id,
+        monitor: cast.monitors[confirmation.monitor].id.as_uuid(),
         revision: confirmation.revision.unsigned_abs(),
         failures: confirmation.failures,
-        asked_ms: confirmation.asked_at,
-        expires_ms: confirmation.expires_at,
+        asked_ms: confirmation.asked_at.as_millis(),
+        expires_ms: confirmation.expires_at.as_millis(),
     }
 }
 
@@ -201,9 +208,9 @@ pub(super) fn orders(
     cast: &Cast,
     agent: AgentIndex,
     batch: &ResultBatch,
-) -> BTreeMap<Uuid, ConfirmationOrder> {
+) -> BTreeMap<ConfirmationId, ConfirmationOrder> {
     let region = cast.agents[agent].region;
-    let named = batch.rows.iter().filter_map(|row| Uuid::from_slice(&row.burst_id).ok());
+    let named = batch.rows.iter().filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok());
     let known = named.filter_map(|id| {
         let number = number_of(id);
         let confirmation = db.confirmations.get(&number)?;
@@ -231,7 +238,7 @@ pub(super) fn answered(
     monitor: MonitorIndex,
     region: RegionIndex,
     agent: AgentIndex,
-) -> Option<i64> {
+) -> Option<Timestamp> {
     db.answered.get(&(monitor, region, agent)).copied()
 }
 

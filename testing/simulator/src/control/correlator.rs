@@ -7,17 +7,18 @@ use super::note::Note;
 use super::{alerts, apply, paging, trust};
 use crate::world::cast::Cast;
 use hyperverge_control_core::paging::{INTENT_WAIT_MS, Surroundings, decide, plan};
+use hyperverge_control_core::time::Timestamp;
 
 /// Whether something has to be notified, or a group is over.
-pub(super) fn has_work(db: &Database, now: i64) -> bool {
-    let due = |at: i64| at <= now || at > now + INTENT_WAIT_MS;
+pub(super) fn has_work(db: &Database, now: Timestamp) -> bool {
+    let due = |at: Timestamp| at <= now || at > now + INTENT_WAIT_MS;
     db.unsettled.iter().any(|(key, ())| db.intents.get(key).is_some_and(|it| due(it.due_at)))
         || db.marks.iter().any(|(_, at)| *at <= now)
         || paging::open_groups(db).any(|(id, group)| paging::is_over(db, id, group))
 }
 
 /// One round.
-pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: i64) {
+pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
     if trust::is_suspicious(db) {
         trust::judge(db, cast, notes, now);
     }

@@ -18,6 +18,7 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{AlertKey, HeldMember, Outbox, StoredGroup};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::sync::Arc;
 
 /// An incident's number, in the order of opening.
@@ -30,7 +31,7 @@ pub type Subject = (SubjectKind, usize);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatRow {
     /// Control-plane time, ms.
-    pub at: i64,
+    pub at: Timestamp,
     /// The newest session.
     pub connection: u64,
 }
@@ -43,9 +44,9 @@ pub struct AssignmentRow {
     pub first_slot: i64,
     pub slots: Slots,
     pub last_slot: Option<i64>,
-    pub assigned_at: i64,
-    pub ended_at: Option<i64>,
-    pub predecessor_through: Option<i64>,
+    pub assigned_at: Timestamp,
+    pub ended_at: Option<Timestamp>,
+    pub predecessor_through: Option<Timestamp>,
 }
 
 /// A batch that was stored.
@@ -72,13 +73,13 @@ pub struct IncidentRow {
     pub cause: Option<String>,
     pub summary: String,
     pub regions: Vec<RegionView>,
-    pub started_at: i64,
-    pub opened_at: i64,
-    pub resolved_at: Option<i64>,
+    pub started_at: Timestamp,
+    pub opened_at: Timestamp,
+    pub resolved_at: Option<Timestamp>,
     /// When the failure ended by the checks, if the incident is resolved and that is known.
-    pub recovered_at: Option<i64>,
+    pub recovered_at: Option<Timestamp>,
     pub last_event: i64,
-    pub changed_at: i64,
+    pub changed_at: Timestamp,
     pub widest_down: Option<Scope>,
     /// Its resolution was delayed once.
     pub flaps: bool,
@@ -94,7 +95,7 @@ pub struct IncidentRow {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IntentRow {
     pub kind: NoticeKind,
-    pub due_at: i64,
+    pub due_at: Timestamp,
     /// How long it was to wait, ms.
     pub waits: i64,
     /// Only for routes that name such incidents.
@@ -114,8 +115,8 @@ pub struct ConfirmationRow {
     /// `None`: it asks again, without a new failure.
     pub origin: Option<AgentIndex>,
     pub failures: u32,
-    pub asked_at: i64,
-    pub expires_at: i64,
+    pub asked_at: Timestamp,
+    pub expires_at: Timestamp,
     pub settled: bool,
 }
 
@@ -137,7 +138,7 @@ pub type Holder = (usize, u64);
 pub struct LeaseRow {
     pub holder: Holder,
     pub fence: i64,
-    pub held_until: i64,
+    pub held_until: Timestamp,
 }
 
 /// Declares the tables once, with what every one of them must do in a transaction.
@@ -185,13 +186,13 @@ macro_rules! tables {
 tables! {
     heartbeats: AgentIndex => HeartbeatRow,
     /// Agents that are taken as lost, since when.
-    lost: AgentIndex => i64,
+    lost: AgentIndex => Timestamp,
     /// Agents that lost their vote, since when.
-    distrusted: AgentIndex => i64,
+    distrusted: AgentIndex => Timestamp,
     /// Every such time by its start, with its end.
-    distrust_periods: (AgentIndex, i64) => Option<i64>,
+    distrust_periods: (AgentIndex, Timestamp) => Option<Timestamp>,
     /// All slots of the agent up to here are known.
-    complete: AgentIndex => i64,
+    complete: AgentIndex => Timestamp,
     /// The number that is expected next.
     lanes: (AgentIndex, Lane) => u64,
     batches: (AgentIndex, Lane, u64) => BatchRow,
@@ -204,7 +205,7 @@ tables! {
     /// Every specification that a monitor had, by its number.
     revisions: (MonitorIndex, i64) => Revision,
     /// When a region's first check started that succeeded or failed. Targets never change here.
-    able: (MonitorIndex, RegionIndex) => i64,
+    able: (MonitorIndex, RegionIndex) => Timestamp,
     /// `None`: it cannot be dated.
     results: ResultKey => Option<SlotReport>,
     /// The newest stored slot, with the revision.
@@ -225,12 +226,12 @@ tables! {
     held: (IncidentId, usize) => HeldMember,
     outbox: AlertKey => Outbox,
     /// When the alerts of an incident must be compared again.
-    marks: IncidentId => i64,
+    marks: IncidentId => Timestamp,
     leases: &'static str => LeaseRow,
     confirmations: u64 => ConfirmationRow,
     newest_confirmation: MonitorIndex => u64,
     /// When the newest confirmation was asked that an agent answered with a success.
-    answered: (MonitorIndex, RegionIndex, AgentIndex) => i64,
+    answered: (MonitorIndex, RegionIndex, AgentIndex) => Timestamp,
     orders: (u64, RegionIndex) => OrderRow,
 }
 
@@ -252,8 +253,8 @@ impl Database {
         &mut self,
         name: &'static str,
         holder: Holder,
-        for_ms: i64,
-        now: i64,
+        for_ms: TimeDelta,
+        now: Timestamp,
     ) -> Option<i64> {
         let held = self.leases.lock(&name).cloned();
         let fence = match held {
@@ -267,7 +268,13 @@ impl Database {
     }
 
     /// Whether the lease is still held with this fence.
-    pub fn guard(&mut self, name: &'static str, holder: Holder, fence: i64, now: i64) -> bool {
+    pub fn guard(
+        &mut self,
+        name: &'static str,
+        holder: Holder,
+        fence: i64,
+        now: Timestamp,
+    ) -> bool {
         let lease = self.leases.lock(&name);
         lease.is_some_and(|it| (it.holder, it.fence) == (holder, fence) && it.held_until > now)
     }

@@ -13,6 +13,7 @@ use hyperverge_control_core::evaluation::{
     plan_recheck,
 };
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::sync::Arc;
 
 /// Evaluates a monitor: what its regions reported, or what time alone changes.
@@ -22,9 +23,10 @@ pub(super) fn evaluate(
     monitor: MonitorIndex,
     reports: &[RegionReports],
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> Option<(WatchedMonitor, MonitorChanges)> {
-    let decide = |snapshot: &mut _| decide(snapshot, reports, cast.group_wait, now);
+    let decide =
+        |snapshot: &mut _| decide(snapshot, reports, TimeDelta::from_millis(cast.group_wait), now);
     evaluate_by(db, cast, monitor, decide, notes, now)
 }
 
@@ -34,10 +36,10 @@ pub(super) fn evaluate_and_recheck(
     cast: &Cast,
     monitor: MonitorIndex,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> Option<(WatchedMonitor, MonitorChanges)> {
     let decide = |snapshot: &mut MonitorSnapshot| {
-        let mut changes = decide(snapshot, &[], cast.group_wait, now);
+        let mut changes = decide(snapshot, &[], TimeDelta::from_millis(cast.group_wait), now);
         plan_recheck(snapshot, &mut changes, now);
         changes
     };
@@ -50,7 +52,7 @@ fn evaluate_by(
     monitor: MonitorIndex,
     decide: impl FnOnce(&mut MonitorSnapshot) -> MonitorChanges,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> Option<(WatchedMonitor, MonitorChanges)> {
     let (mut snapshot, incident) = load(db, cast, monitor)?;
     let mut changes = decide(&mut snapshot);
@@ -131,7 +133,7 @@ fn apply(
     snapshot: &MonitorSnapshot,
     changes: &mut MonitorChanges,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     for (region_id, row) in std::mem::take(&mut changes.rows) {
         let Some(region) = cast.region_by_id.get(&region_id) else { continue };
@@ -149,7 +151,7 @@ fn apply(
                 from: before.verdict,
                 to: next.verdict,
                 scope: next.scope,
-                since: next.since,
+                since: next.since.as_millis(),
                 evaluation: Box::new(input.evaluation.clone()),
             });
         }

@@ -11,28 +11,30 @@ use hyperverge_control_core::assignment::{
     self, Assign, Current, Ended, Health, Monitor, Plan, Region,
 };
 use hyperverge_control_core::correlation::{SILENT, Scope};
+use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::incident::{Open, fleet};
 use hyperverge_control_core::liveness::{self, Settings};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// An agent seals a batch at least every 10 s; one that is this late lags, ms.
-const LAG_MS: i64 = 15_000;
+const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
 /// Monitors of one round of [`stale`].
 const PAGE: usize = 1_000;
 /// An unchanged set is signed again when it is this old, ms.
-const RENEW_AFTER_MS: i64 = 3_600_000;
+const RENEW_AFTER_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// Agents lost and found; one incident for each silent region.
 pub(super) fn liveness(
     db: &mut Database,
     cast: &Cast,
-    listening_since: i64,
+    listening_since: Timestamp,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     let agents = (0..cast.agents.len()).map(|index| liveness::Agent {
         id: cast.agents[index].name.clone(),
@@ -72,8 +74,12 @@ pub(super) fn liveness(
     for region in &plan.silent {
         let Some(index) = cast.region_by_id.get(&region.region_id).copied() else { continue };
         let subject = (SubjectKind::Region, index);
-        let offline =
-            fleet::region_offline(&cast.regions[index].name, region, cast.group_wait, now);
+        let offline = fleet::region_offline(
+            &cast.regions[index].name,
+            region,
+            TimeDelta::from_millis(cast.group_wait),
+            now,
+        );
         // A region whose agents are at fault is one incident already.
         follow(db, subject, |open| open.is_none().then_some(offline), notes, now);
     }
@@ -92,7 +98,7 @@ fn offline(
     cast: &Cast,
     (input, plan): (&liveness::Input, &liveness::Plan),
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     for region in plan.stay_silent.iter().filter_map(|id| cast.region_by_id.get(id).copied()) {
         let name = &cast.regions[region].name;
@@ -125,7 +131,7 @@ pub(super) fn stale(
     cast: &Cast,
     cursor: Option<MonitorIndex>,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> Option<MonitorIndex> {
     let mut turning: BTreeSet<MonitorIndex> =
         db.region_states.iter().map(|((monitor, _), _)| *monitor).collect();
@@ -148,12 +154,15 @@ pub(super) fn stale(
 }
 
 /// Plans assignments and renews the sets that change.
-pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: i64) {
+pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
     let plan = assignment::plan(&input(db, cast), now);
     write(db, cast, &plan, now);
     let changed = plan.agents();
     for agent in 0..cast.agents.len() {
-        let due = db.sets.get(&agent).is_some_and(|set| now - set.issued_at >= RENEW_AFTER_MS);
+        let due = db
+            .sets
+            .get(&agent)
+            .is_some_and(|set| now - Timestamp::from_millis(set.issued_at) >= RENEW_AFTER_MS);
         if due || changed.contains(cast.agents[agent].name.as_str()) {
             renew(db, agent, now);
             notes.push(Note::SetChanged(agent));
@@ -216,7 +225,7 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
     }
 }
 
-fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: i64) {
+fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: Timestamp) {
     for end in &plan.ends {
         let Some(place) = place_of(cast, end.monitor_id, end.region_id) else { continue };
         let Some(row) = db.current.lock(&place).cloned() else { continue };
@@ -240,11 +249,11 @@ fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: i64) {
     }
 }
 
-fn place_of(cast: &Cast, monitor: uuid::Uuid, region: uuid::Uuid) -> Option<(usize, usize)> {
+fn place_of(cast: &Cast, monitor: MonitorId, region: RegionId) -> Option<(usize, usize)> {
     Some((*cast.monitor_by_id.get(&monitor)?, *cast.region_by_id.get(&region)?))
 }
 
-fn row_of(cast: &Cast, assign: &Assign, now: i64) -> Option<AssignmentRow> {
+fn row_of(cast: &Cast, assign: &Assign, now: Timestamp) -> Option<AssignmentRow> {
     Some(AssignmentRow {
         agent: cast.agents.iter().position(|agent| agent.name == assign.agent_id)?,
         revision: assign.revision,
@@ -257,21 +266,24 @@ fn row_of(cast: &Cast, assign: &Assign, now: i64) -> Option<AssignmentRow> {
     })
 }
 
-fn renew(db: &mut Database, agent: AgentIndex, now: i64) {
+fn renew(db: &mut Database, agent: AgentIndex, now: Timestamp) {
     let current = db.current.iter().filter(|(_, row)| row.agent == agent);
     let places: Vec<Place> = current
         .map(|((monitor, _), row)| Place {
             monitor: *monitor,
             revision: row.revision,
-            anchor_ms: row.slots.anchor_ms,
-            interval_ms: row.slots.interval_ms,
+            anchor_ms: row.slots.anchor_ms.as_millis(),
+            interval_ms: row.slots.interval_ms.as_millis(),
             first_slot: row.first_slot,
-            first_due_ms: row.slots.first_due_ms,
+            first_due_ms: row.slots.first_due_ms.map(Timestamp::as_millis),
         })
         .collect();
     let last = db.sets.get(&agent);
-    let version = last.map_or(0, |last| last.version + 1).max(now);
+    let version = last.map_or(0, |last| last.version + 1).max(now.as_millis());
     let same = last.filter(|last| last.places == places);
     let content_version = same.map_or(version, |last| last.content_version);
-    db.sets.put(agent, Arc::new(AgentSet { version, content_version, issued_at: now, places }));
+    db.sets.put(
+        agent,
+        Arc::new(AgentSet { version, content_version, issued_at: now.as_millis(), places }),
+    );
 }

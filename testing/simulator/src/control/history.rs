@@ -8,14 +8,20 @@ use hyperverge_control_core::history::{
     Arrival, DistrustPeriod, History, PastAssignment, Place, Through,
 };
 use hyperverge_control_core::record::{Window, record};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
 
 /// The verdicts of a monitor from the start until `now`.
-pub fn verdicts(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> Vec<VerdictChange> {
+pub fn verdicts(
+    db: &Database,
+    cast: &Cast,
+    monitor: MonitorIndex,
+    now: Timestamp,
+) -> Vec<VerdictChange> {
     let regions = cast.regions.iter().map(|region| Place {
         id: region.id,
         name: region.name.clone(),
-        first_agent_at: Some(EPOCH_MS),
+        first_agent_at: Some(Timestamp::from_millis(EPOCH_MS)),
         retired_at: None,
         private_from: None,
         private_until: None,
@@ -31,7 +37,11 @@ pub fn verdicts(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> 
         distrust_periods: distrust_periods.collect(),
         ..History::default()
     };
-    let window = Window { range: EPOCH_MS..now, read: EPOCH_MS..now, complete_through: now };
+    let window = Window {
+        range: Timestamp::from_millis(EPOCH_MS)..now,
+        read: Timestamp::from_millis(EPOCH_MS)..now,
+        complete_through: now,
+    };
     record(history, &[], &window).changes
 }
 
@@ -53,7 +63,7 @@ fn assignments(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<PastAss
 }
 
 /// History does not depend on when results arrived, so they all arrive `now`.
-fn arrivals(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> Vec<Arrival> {
+fn arrivals(db: &Database, cast: &Cast, monitor: MonitorIndex, now: Timestamp) -> Vec<Arrival> {
     let first = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
     let results = db.results.range(first(monitor)..first(monitor + 1));
     let arrivals = results.filter_map(|((_, region, revision, ..), report)| {

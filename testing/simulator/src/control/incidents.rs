@@ -4,21 +4,23 @@ use super::database::{Database, IncidentId, IncidentRow, IntentRow, Subject};
 use super::note::Note;
 use crate::world::cast::Cast;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::incident::{
     self, Change, Condition, EventKind, Incident, IncidentState, Open, OutagePhase, Track,
 };
 use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
 /// How an incident or a group is called where the product wants an id.
-pub(super) fn id_of(number: u64) -> Uuid {
-    Uuid::from_u128(u128::from(number))
+pub(super) fn id_of<I: Id>(number: u64) -> I {
+    I::from_uuid(Uuid::from_u128(u128::from(number)))
 }
 
 /// The number behind such an id.
-pub(super) fn number_of(id: Uuid) -> u64 {
-    u64::try_from(id.as_u128()).unwrap_or(0)
+pub(super) fn number_of(id: impl Id) -> u64 {
+    u64::try_from(id.as_uuid().as_u128()).unwrap_or(0)
 }
 
 /// The id of a subject, as the product stores it.
@@ -90,7 +92,7 @@ pub(super) fn follow(
     subject: Subject,
     condition: impl FnOnce(Option<&Open>) -> Option<Condition>,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) {
     let (id, open) = open_of(db, subject).unzip();
     let change = condition(open.as_ref()).and_then(|it| incident::follow(open.as_ref(), it, now));
@@ -104,9 +106,9 @@ pub(super) fn record(
     db: &mut Database,
     subject: Subject,
     incident: Option<IncidentId>,
-    (change, recovered_at): (Change, Option<i64>),
+    (change, recovered_at): (Change, Option<Timestamp>),
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> IncidentId {
     if let Some(warning) = incident.filter(|_| change.kind() == EventKind::Opened) {
         db.resting.put(subject, warning);
@@ -149,7 +151,7 @@ pub(super) fn record(
         let intent = IntentRow {
             kind: asked.kind,
             due_at: asked.due_at,
-            waits: asked.due_at - now,
+            waits: (asked.due_at - now).as_millis(),
             quiet: asked.quiet,
             suppressed: None,
             outcome: None,
@@ -166,7 +168,7 @@ pub(super) fn record(
 }
 
 impl IncidentRow {
-    fn new(subject: Subject, change: &Change, now: i64) -> Self {
+    fn new(subject: Subject, change: &Change, now: Timestamp) -> Self {
         Self {
             subject,
             verdict: change.verdict,

@@ -8,14 +8,15 @@ use super::reports::GroupReports;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::{Newest, SlotReport, shows_ability};
+use hyperverge_control_core::ids::{BootId, MonitorId};
 use hyperverge_control_core::results::{
     AcceptedRow, AssignedSlots, NewResult, RowValidator, SKEW_MS,
 };
+use hyperverge_control_core::time::{Micros, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{BatchAcknowledged, Refusal, RefusalCode, ResultBatch};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// A batch that came.
 #[derive(Debug, Clone)]
@@ -40,7 +41,7 @@ pub fn store(
     group: &[Waiting],
     reports: &mut GroupReports,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> Vec<Answer> {
     group.iter().map(|waiting| one(db, cast, waiting, reports, notes, now)).collect()
 }
@@ -56,7 +57,7 @@ fn one(
     waiting: &Waiting,
     reports: &mut GroupReports,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> Answer {
     let (agent, batch) = (waiting.agent, &waiting.batch);
     let lane = lane_of(batch);
@@ -88,7 +89,7 @@ fn one(
     // A refused row leaves a hole, so such a batch does not say how far it is known.
     let through = batch.complete_through_ms.filter(|_| !batch.undated && row.refused == 0);
     if let Some(through) = through.filter(|_| is_of_present_set(db, agent, batch)) {
-        raise_complete_through(db, agent, through, now + SKEW_MS);
+        raise_complete_through(db, agent, Timestamp::from_millis(through), now + SKEW_MS);
     }
     db.batches.put((agent, lane, batch.number), row);
     db.lanes.put((agent, lane), expected + 1);
@@ -104,7 +105,12 @@ fn is_of_present_set(db: &Database, agent: AgentIndex, batch: &ResultBatch) -> b
 }
 
 /// What is known and lies after `latest` was shown by a clock that was set back since.
-fn raise_complete_through(db: &mut Database, agent: AgentIndex, through: i64, latest: i64) {
+fn raise_complete_through(
+    db: &mut Database,
+    agent: AgentIndex,
+    through: Timestamp,
+    latest: Timestamp,
+) {
     let through = through.min(latest);
     if db.complete.get(&agent).is_none_or(|known| *known < through || *known > latest) {
         db.complete.put(agent, through);
@@ -117,12 +123,12 @@ fn rows(
     waiting: &Waiting,
     reports: &mut GroupReports,
     notes: &mut Vec<Note>,
-    now: i64,
+    now: Timestamp,
 ) -> BatchRow {
     let (agent, batch) = (waiting.agent, &waiting.batch);
     let region = cast.agents[agent].region;
     let validator = validator(db, cast, agent, batch, now);
-    let monitor_of = |id: &Uuid| cast.monitor_by_id.get(id).copied();
+    let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
     let mut count = BatchRow::default();
     let mut accepted = Vec::with_capacity(batch.rows.len());
     for row in &batch.rows {
@@ -165,7 +171,8 @@ fn rows(
 
 impl BatchRow {
     fn refuse(&mut self, cast: &Cast, monitor_id: &[u8], revision: u64) {
-        let monitor = Uuid::from_slice(monitor_id).ok().and_then(|id| cast.monitor_by_id.get(&id));
+        let monitor =
+            MonitorId::from_slice(monitor_id).ok().and_then(|id| cast.monitor_by_id.get(&id));
         let newest = monitor.map(|monitor| cast.monitors[*monitor].revision.unsigned_abs());
         self.refused += 1;
         self.outdated += u32::from(newest.is_some_and(|newest| revision < newest));
@@ -192,12 +199,12 @@ fn validator(
     cast: &Cast,
     agent: AgentIndex,
     batch: &ResultBatch,
-    now: i64,
+    now: Timestamp,
 ) -> RowValidator {
     let rows = batch.rows.iter().map(|row| &row.monitor_id);
     let named = rows.chain(batch.missed.iter().map(|missed| &missed.monitor_id));
     let monitors: BTreeSet<MonitorIndex> = named
-        .filter_map(|id| cast.monitor_by_id.get(&Uuid::from_slice(id).ok()?).copied())
+        .filter_map(|id| cast.monitor_by_id.get(&MonitorId::from_slice(id).ok()?).copied())
         .collect();
     let assigned = monitors.into_iter().flat_map(|monitor| {
         let rows = db.asked.get(&(agent, monitor)).into_iter().flatten();
@@ -209,7 +216,7 @@ fn validator(
             last_slot: row.last_slot,
         })
     });
-    let boot = Uuid::from_slice(&batch.boot_id).unwrap_or_default();
+    let boot = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let boot = batch.undated.then_some(boot);
     RowValidator::new(assigned, confirmations::orders(db, cast, agent, batch), boot, now)
 }
@@ -231,8 +238,8 @@ fn seen(
         revision: row.revision,
         slot: row.slot,
         confirmation: (index > 0).then(|| (row.burst_id.as_u128(), index)),
-        started_at: row.started_us.div_euclid(1_000),
-        ended_at: row.ended_us.div_euclid(1_000),
+        started_at: row.started_us.div_euclid(Micros::from_millis(1)),
+        ended_at: row.ended_us.div_euclid(Micros::from_millis(1)),
         outcome,
         reason: row.reason.clone().unwrap_or_default(),
         dated,
@@ -246,7 +253,8 @@ fn note_newest(db: &mut Database, seen: &StoredResult, undated: bool) -> bool {
     let place = (seen.monitor, seen.region);
     let known = db.newest.get(&place).filter(|(revision, _)| *revision == seen.revision);
     let known = known.map(|(_, newest)| *newest);
-    let newer = known.is_none_or(|known| known.started_at < seen.started_at);
+    let newer =
+        known.is_none_or(|known| known.started_at < Timestamp::from_millis(seen.started_at));
     if undated {
         return newer;
     }
@@ -256,7 +264,8 @@ fn note_newest(db: &mut Database, seen: &StoredResult, undated: bool) -> bool {
         Some(_) => known.slot,
         None => known.slot.max(own),
     });
-    let started_at = known.map_or(seen.started_at, |known| known.started_at.max(seen.started_at));
+    let started_at = Timestamp::from_millis(seen.started_at);
+    let started_at = known.map_or(started_at, |known| known.started_at.max(started_at));
     db.newest.put(place, (seen.revision, Newest { slot, started_at }));
     newer
 }

@@ -33,6 +33,7 @@ use database::Database;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use note::Note;
 
@@ -68,7 +69,7 @@ impl Control {
                 generation: 0,
                 verdict,
                 scope,
-                since: EPOCH_MS,
+                since: Timestamp::from_millis(EPOCH_MS),
                 turns: Vec::new(),
                 settle_until: None,
                 recovered_at: None,
@@ -76,7 +77,12 @@ impl Control {
             };
             db.monitor_states.put(monitor, state);
             let spec = cast.monitors[monitor].monitor.spec.clone();
-            let first = Revision { number: 1, spec, created_at: EPOCH_MS, deleted: false };
+            let first = Revision {
+                number: 1,
+                spec,
+                created_at: Timestamp::from_millis(EPOCH_MS),
+                deleted: false,
+            };
             db.revisions.put((monitor, 1), first);
         }
         let enrolled = db.roll_back();
@@ -111,7 +117,13 @@ impl Control {
         now: i64,
     ) -> Vec<Note> {
         let (mut notes, clock) = (Vec::new(), self.clock(now));
-        changes::change(&mut self.db, cast, (monitor, spec), &mut notes, clock);
+        changes::change(
+            &mut self.db,
+            cast,
+            (monitor, spec),
+            &mut notes,
+            Timestamp::from_millis(clock),
+        );
         let transaction = self.db.roll_back();
         self.db.commit(transaction);
         notes

@@ -5,6 +5,8 @@ use super::incidents::{id_of, number_of, platform_incidents};
 use super::{confirmations, evaluation, trust};
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
+use hyperverge_control_core::ids;
+use hyperverge_control_core::ids::{GroupId, MonitorId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     AffectedMonitors, Cause, ChannelTarget, Input, LastDown, MonitorFacts, Neighbours,
@@ -12,9 +14,9 @@ use hyperverge_control_core::paging::{
     Waiting, WaitingIntent, causes_to_count, is_about_certificate, population,
 };
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// The groups that are not over.
 pub(super) fn open_groups(db: &Database) -> impl Iterator<Item = (u64, &StoredGroup)> {
@@ -41,7 +43,7 @@ pub(super) fn monitor_of(row: &IncidentRow) -> Option<MonitorIndex> {
 }
 
 /// Everything that waits or is down.
-pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
+pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnapshot {
     let waiting: BTreeSet<IncidentId> =
         db.unsettled.iter().map(|((incident, _), ())| *incident).collect();
     let open = db.open.iter().map(|(_, id)| *id);
@@ -52,7 +54,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         let row = db.incidents.get(id).filter(|it| monitor_of(it).is_some());
         row.is_some_and(|it| it.verdict == Verdict::Down || is_recent(it))
     });
-    let groups: BTreeMap<Uuid, (StoredGroup, u32)> = open_groups(db)
+    let groups: BTreeMap<GroupId, (StoredGroup, u32)> = open_groups(db)
         .map(|(id, group)| {
             let count = unresolved(db, id, group).count();
             (id_of(id), (group.clone(), u32::try_from(count).unwrap_or(u32::MAX)))
@@ -75,8 +77,8 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         let facts = facts(db, cast, monitor, waiting.contains(&id), now);
         Some((cast.monitors[monitor].id, facts))
     });
-    let mut monitors: BTreeMap<Uuid, MonitorFacts> = monitors.collect();
-    let incidents: BTreeMap<Uuid, Incident> =
+    let mut monitors: BTreeMap<MonitorId, MonitorFacts> = monitors.collect();
+    let incidents: BTreeMap<ids::IncidentId, Incident> =
         rows().map(|(id, row)| (id_of(id), row.stored(cast, id))).collect();
     add_certificates(cast, &incidents, &mut monitors);
     let named: BTreeSet<String> =
@@ -109,8 +111,8 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
 
 fn add_certificates(
     cast: &Cast,
-    incidents: &BTreeMap<Uuid, Incident>,
-    monitors: &mut BTreeMap<Uuid, MonitorFacts>,
+    incidents: &BTreeMap<ids::IncidentId, Incident>,
+    monitors: &mut BTreeMap<MonitorId, MonitorFacts>,
 ) {
     for incident in incidents.values().filter(|incident| is_about_certificate(incident)) {
         let monitor = incident.monitor_id().and_then(|id| {
@@ -128,7 +130,7 @@ pub(super) fn facts(
     cast: &Cast,
     monitor: MonitorIndex,
     waits: bool,
-    now: i64,
+    now: Timestamp,
 ) -> MonitorFacts {
     let stored = || db.monitor_states.get(&monitor).map(|state| state.verdict);
     let revised = db.revisions.get(&(monitor, cast.monitors[monitor].revision));
@@ -149,7 +151,12 @@ pub(super) fn facts(
     }
 }
 
-fn parent(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> Option<ParentFacts> {
+fn parent(
+    db: &Database,
+    cast: &Cast,
+    monitor: MonitorIndex,
+    now: Timestamp,
+) -> Option<ParentFacts> {
     let state = db.monitor_states.get(&monitor)?;
     let confirmation = db.newest_confirmation.get(&monitor).and_then(|id| db.confirmations.get(id));
     Some(ParentFacts {
@@ -181,7 +188,7 @@ pub(super) fn count_neighbours(
     cast: &Cast,
     snapshot: &PagingSnapshot,
     input: &Input,
-    now: i64,
+    now: Timestamp,
 ) -> BTreeMap<Cause, u32> {
     let wanted = causes_to_count(input);
     if wanted.is_empty() {
@@ -211,7 +218,11 @@ pub(super) fn recipients(cast: &Cast) -> RecipientResolver {
             ChannelTarget { name, is_default, is_read: true, ..ChannelTarget::default() },
         )
     });
-    RecipientResolver { channels: channels.collect(), routes: cast.routes.clone(), at: 0 }
+    RecipientResolver {
+        channels: channels.collect(),
+        routes: cast.routes.clone(),
+        at: Timestamp::UNIX_EPOCH,
+    }
 }
 
 /// Every receiver accepts its messages at once.
@@ -233,7 +244,7 @@ pub(super) fn affected(
     db: &Database,
     cast: &Cast,
     waiting: &BTreeSet<IncidentId>,
-) -> BTreeMap<Uuid, AffectedMonitors> {
+) -> BTreeMap<ids::IncidentId, AffectedMonitors> {
     let rows = waiting.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
     let offline = rows.filter(|(_, row)| {
         monitor_of(row).is_none()

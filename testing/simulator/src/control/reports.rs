@@ -7,6 +7,7 @@ use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_control_core::correlation::{Newest, SlotReport};
 use hyperverge_control_core::evaluation::RegionReports;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A monitor at a revision, in a region.
@@ -56,7 +57,13 @@ impl GroupReports {
 
     /// Evaluates the monitors that the reports may have changed, and asks all regions of those
     /// that began to fail.
-    pub fn correlate(mut self, db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: i64) {
+    pub fn correlate(
+        mut self,
+        db: &mut Database,
+        cast: &Cast,
+        notes: &mut Vec<Note>,
+        now: Timestamp,
+    ) {
         let unsteady: BTreeSet<MonitorIndex> = self
             .by_question
             .keys()

@@ -5,6 +5,7 @@ use super::transaction::Work;
 use super::{Control, confirmations, correlator, trust};
 use crate::world::cast::Cast;
 use hyperverge_agent_core::schedule::Burst;
+use hyperverge_control_core::time::Timestamp;
 
 /// Batches of one transaction.
 const GROUP: usize = 64;
@@ -80,7 +81,7 @@ impl Control {
     /// Whether a round of the correlator would do anything.
     fn is_worth_it(&mut self, replica: usize, now: i64) -> bool {
         let clock = self.clock(now);
-        if correlator::has_work(&self.db, clock) {
+        if correlator::has_work(&self.db, Timestamp::from_millis(clock)) {
             return true;
         }
         let compared = &mut self.replicas[replica].compared;
@@ -128,7 +129,9 @@ impl Control {
         let clock = self.clock(now);
         let mut new = Vec::new();
         for (agent, session) in &mut self.replicas[replica].sessions {
-            for (id, order) in confirmations::open_orders(&self.db, cast, *agent, clock) {
+            for (id, order) in
+                confirmations::open_orders(&self.db, cast, *agent, Timestamp::from_millis(clock))
+            {
                 if session.orders.insert(id) {
                     new.push((session.connection, order));
                 }

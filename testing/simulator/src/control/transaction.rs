@@ -8,6 +8,7 @@ use super::rounds::Task;
 use super::{Control, confirmations, correlator, fleet};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::liveness::Settings;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// How often ingest tries a transaction that met another.
 const ATTEMPTS: u32 = 4;
@@ -95,12 +96,12 @@ impl Control {
             fence: None,
             cursor: None,
         };
-        self.decide(cast, &mut pending, clock);
+        self.decide(cast, &mut pending, Timestamp::from_millis(clock));
         pending.transaction = self.db.roll_back();
         pending
     }
 
-    fn decide(&mut self, cast: &Cast, pending: &mut Pending, clock: i64) {
+    fn decide(&mut self, cast: &Cast, pending: &mut Pending, clock: Timestamp) {
         let (db, replica, decides) = (&mut self.db, pending.replica, self.decides);
         let holder = (replica, pending.epoch);
         let notes = &mut pending.notes;
@@ -117,11 +118,13 @@ impl Control {
             }),
             Work::Lease(task) => {
                 if let Some((name, for_ms)) = task.lease() {
-                    pending.fence = db.acquire(name, holder, for_ms, clock);
+                    pending.fence = db.acquire(name, holder, TimeDelta::from_millis(for_ms), clock);
                 }
             }
             Work::Liveness { fence } => {
-                let since = self.replicas[replica].listening.map_or(clock, |(since, _)| since);
+                let since = self.replicas[replica]
+                    .listening
+                    .map_or(clock, |(since, _)| Timestamp::from_millis(since));
                 if db.guard("liveness", holder, *fence, clock) {
                     fleet::liveness(db, cast, since, notes, clock);
                 }
@@ -193,7 +196,10 @@ impl Control {
             Work::Planner { .. } => self.idle(replica, Task::Planner),
             Work::Liveness { fence } => {
                 let since = self.replicas[replica].listening.map_or(clock, |(since, _)| since);
-                if self.decides && Settings::default().may_judge(since, clock) {
+                if self.decides
+                    && Settings::default()
+                        .may_judge(Timestamp::from_millis(since), Timestamp::from_millis(clock))
+                {
                     outcome.next.push(Work::Stale { fence });
                 } else {
                     self.idle(replica, Task::Liveness);
@@ -280,7 +286,7 @@ fn busy(waiting: &Waiting) -> Answer {
 }
 
 /// Only the newest session speaks for its agent.
-fn heartbeat(db: &mut Database, agent: AgentIndex, connection: u64, now: i64) {
+fn heartbeat(db: &mut Database, agent: AgentIndex, connection: u64, now: Timestamp) {
     let known = db.heartbeats.get(&agent).map_or(0, |beat| beat.connection);
     if known <= connection {
         db.heartbeats.put(agent, HeartbeatRow { at: now, connection });

@@ -6,12 +6,13 @@ use super::note::Note;
 use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{DISTRUSTED, RegionAssignment};
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{
     AgentRegion, AgentTrust, FleetMonitor, FleetSnapshot, UNRELATED, decide,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// Whether the agents have to be compared.
 pub(super) fn is_suspicious(db: &Database) -> bool {
@@ -27,7 +28,7 @@ pub(super) fn is_suspicious(db: &Database) -> bool {
 }
 
 /// Compares them and writes what follows.
-pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: i64) {
+pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
     let mut fleet = fleet(db, cast);
     fleet.networks = networks(cast);
     let changes = decide(&fleet, now);
@@ -44,7 +45,7 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
         db.distrusted.remove(&agent);
         notes.push(Note::VoteRegained(agent));
     }
-    let monitor_of = |id: &Uuid| cast.monitor_by_id.get(id).copied();
+    let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
     for monitor in changes.regained_monitors().iter().filter_map(monitor_of) {
         for region in &cast.monitors[monitor].seats {
             let place = (cast.monitors[monitor].id, cast.regions[*region].id);
@@ -56,7 +57,13 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     }
     for fault in &changes.plan.open {
         if let Some(subject) = subject_of(cast, fault.subject, &fault.id) {
-            follow(db, subject, |_| Some(changes.open(fault, cast.group_wait, now)), notes, now);
+            follow(
+                db,
+                subject,
+                |_| Some(changes.open(fault, TimeDelta::from_millis(cast.group_wait), now)),
+                notes,
+                now,
+            );
         }
     }
     for (kind, id) in &changes.plan.close {
@@ -112,7 +119,7 @@ pub(super) fn fleet(db: &Database, cast: &Cast) -> FleetSnapshot {
     }
 }
 
-fn networks(cast: &Cast) -> BTreeMap<Uuid, String> {
+fn networks(cast: &Cast) -> BTreeMap<MonitorId, String> {
     let monitors = cast.monitors.iter();
     monitors.filter_map(|monitor| Some((monitor.id, monitor.network()?))).collect()
 }

@@ -201,7 +201,7 @@ impl Course {
         let mut due =
             found + at.cast.group_wait + NOTIFYING_MS + TRANSACTIONS * at.cast.transaction;
         if notified.tells_of_others(due) {
-            due += GROUP_UPDATE_MS;
+            due += GROUP_UPDATE_MS.as_millis();
         } else if watched.seats.len() == 1 {
             due += ONLY_REGION_MS;
         }
@@ -223,7 +223,8 @@ impl Course {
         let until = extent.from + slowly;
         let others = at.truth.extents.iter().filter(|it| it.fault != extent.fault);
         let mixed = others.filter(|it| it.monitors.contains(&monitor)).any(|it| {
-            it.from < until && it.until > extent.from - watched.thresholds.stale_after_ms - slowly
+            it.from < until
+                && it.until > extent.from - watched.thresholds.stale_after_ms.as_millis() - slowly
         });
         let long = extent.until >= until && extent.from >= STARTED_MS;
         !mixed
@@ -313,7 +314,7 @@ fn until_somebody_looks(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> 
     let current = &at.control.db.current;
     let anchor = |region: &usize| {
         let row = current.get(&(monitor, *region))?;
-        Some(row.slots.anchor_ms.rem_euclid(watched.interval))
+        Some(row.slots.anchor_ms.as_millis().rem_euclid(watched.interval))
     };
     let mut anchors: Vec<i64> = failing.filter_map(anchor).collect();
     anchors.sort_unstable();

@@ -218,7 +218,7 @@ impl Notices {
     /// Whether people were notified that something is down in the minute before `due`: what belongs
     /// to that is notified when the minute is over.
     pub(super) fn tells_of_others(&self, due: i64) -> bool {
-        self.down_at.iter().any(|at| (due - GROUP_UPDATE_MS..=due).contains(at))
+        self.down_at.iter().any(|at| (due - GROUP_UPDATE_MS.as_millis()..=due).contains(at))
     }
 
     /// Whether people were notified by `due` of the incident in which the monitor was down at `at`.

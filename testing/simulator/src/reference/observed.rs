@@ -5,6 +5,7 @@ use super::related::unrelated;
 use super::{At, fewest_votes};
 use crate::control::note::StoredResult;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::outcome::Outcome;
 
 /// What is older than this when it comes is history, ms.
@@ -154,14 +155,14 @@ impl Observed {
         }
         let policy = &at.cast.monitors[seen.monitor].thresholds;
         if let Some(newest) = place.newest_at.filter(|newest| seen.started_at <= *newest) {
-            if newest - seen.started_at <= policy.stale_after_ms {
+            if newest - seen.started_at <= policy.stale_after_ms.as_millis() {
                 place.comes_late(at, seen, fails, newest);
             }
             return;
         }
         let before = place.newest_at.replace(seen.started_at);
         let gap = place.newest.map_or(0, |newest| seen.started_at - newest);
-        if gap > policy.stale_after_ms {
+        if gap > policy.stale_after_ms.as_millis() {
             let newest_at = place.newest_at;
             let slot = place.slot;
             *place = Sightings { slot, newest_at, other_at: before, ..Sightings::default() };
@@ -224,7 +225,7 @@ impl Observed {
             let fresh = match age {
                 Age::Any => place.newest.is_some(),
                 Age::Within(slack) => {
-                    place.is_fresh(watched.thresholds.stale_after_ms + slack, clock)
+                    place.is_fresh(watched.thresholds.stale_after_ms.as_millis() + slack, clock)
                 }
             };
             place.down && fresh && !is_distrusted(at, monitor, **region)
@@ -243,7 +244,8 @@ impl Observed {
             let begun = current.slots.due(current.first_slot);
             current.agent == place.agent
                 && complete.is_some_and(|through| {
-                    through >= begun && clock - through <= stale - SLACK_MS / 2
+                    through >= begun
+                        && clock - through.as_millis() <= stale.as_millis() - SLACK_MS / 2
                 })
         })
     }
@@ -290,19 +292,20 @@ impl Observed {
         let (mut others_looked, mut others_failed) = (0, 0);
         for (monitor, places) in self.by_place.iter().enumerate() {
             let watched = &at.cast.monitors[monitor];
-            let stale = watched.thresholds.stale_after_ms - SLACK_MS / 2;
+            let stale = watched.thresholds.stale_after_ms - TimeDelta::from_millis(SLACK_MS / 2);
             let others: Vec<&Sightings> = watched
                 .seats
                 .iter()
                 .filter(|other| **other != region && !is_distrusted(at, monitor, **other))
                 .map(|other| &places[*other])
-                .filter(|place| place.is_fresh(stale, clock))
+                .filter(|place| place.is_fresh(stale.as_millis(), clock))
                 .collect();
             let lately = others.iter().filter(|place| place.is_fresh(LATELY_MS, clock));
             others_looked += lately.clone().count();
             others_failed += lately.filter(|place| place.failures > 0).count();
             let own = &places[region];
-            let fails = |place: &Sightings| place.failures > 0 && place.is_fresh(stale, clock);
+            let fails =
+                |place: &Sightings| place.failures > 0 && place.is_fresh(stale.as_millis(), clock);
             let failing_at_all = watched.seats.iter().filter(|it| fails(&places[**it])).count();
             let held = at.control.db.current.get(&(monitor, region));
             let looks = held.is_some_and(|it| it.agent == agent) && own.agent == agent;

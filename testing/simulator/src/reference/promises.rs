@@ -76,7 +76,8 @@ impl Promises {
         let returned = monitors(&sent.members).iter().filter_map(|it| self.since[*it].down).max();
         for channel in &sent.channels {
             let before = self.heard.insert((sent.incident, *channel), at.now);
-            let soon = before.filter(|before| at.now - before < GROUP_UPDATE_MS - DECIDING_MS);
+            let soon =
+                before.filter(|before| at.now - before < GROUP_UPDATE_MS.as_millis() - DECIDING_MS);
             // That others are down too is news.
             let soon = soon.filter(|_| sent.kind == NoticeKind::Opened || begins.is_empty());
             if let Some(before) = soon.filter(|before| returned.is_none_or(|it| it < *before)) {
@@ -116,9 +117,14 @@ impl Promises {
                 unknown && !observed.present_votes(at, monitor, Age::Within(0)).is_empty();
             let slack = SLACK_MS + watched.interval + watched.timeout + at.cast.group_wait;
             let since = &mut self.since[monitor];
-            let silent = lasts(&mut since.unknown, unknown, at.now, NO_DATA_AFTER_MS + slack);
-            let unconfirmed =
-                lasts(&mut since.failing, failing, at.now, UNCONFIRMED_AFTER_MS + slack);
+            let silent =
+                lasts(&mut since.unknown, unknown, at.now, NO_DATA_AFTER_MS.as_millis() + slack);
+            let unconfirmed = lasts(
+                &mut since.failing,
+                failing,
+                at.now,
+                UNCONFIRMED_AFTER_MS.as_millis() + slack,
+            );
             let name = watched.name();
             broken.extend(silent.map(|()| format!("nobody is told that {name} has no data")));
             broken.extend(unconfirmed.map(|()| {

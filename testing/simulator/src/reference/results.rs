@@ -5,9 +5,9 @@ use crate::control::database::ResultKey;
 use crate::control::note::StoredResult;
 use crate::world::cast::AgentIndex;
 use hyperverge_agent_core::Lane;
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_protocol::wire::ResultBatch;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// See the module's head.
 #[derive(Debug, Default)]
@@ -70,9 +70,10 @@ impl Results {
         }
         let region = at.cast.agents[agent].region;
         let is_missing = |row: &&hyperverge_protocol::wire::ResultRow| {
-            let id = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
+            let id = MonitorId::from_slice(&row.monitor_id).unwrap_or_default();
             let Some(monitor) = at.cast.monitor_by_id.get(&id) else { return false };
-            let confirmation = Uuid::from_slice(&row.burst_id).map_or(0, |id| id.as_u128());
+            let confirmation =
+                ConfirmationId::from_slice(&row.burst_id).map_or(0, |id| id.as_u128());
             let revision = row.revision.cast_signed();
             !self.stored.contains(&(
                 *monitor,

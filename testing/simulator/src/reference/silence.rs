@@ -4,6 +4,7 @@ use super::{At, fewest_votes};
 use crate::scenario::FaultKind;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::TimeDelta;
 
 /// How long an agent seals nothing at most, and a batch is on its way, ms.
 const SLACK_MS: i64 = 30_000;
@@ -45,11 +46,12 @@ impl Silence {
     /// What is wrong with a verdict that is up: too few regions were heard of late.
     pub(super) fn came_up(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
         let watched = &at.cast.monitors[monitor];
-        let patience = watched.thresholds.stale_after_ms + SLACK_MS;
+        let patience = watched.thresholds.stale_after_ms + TimeDelta::from_millis(SLACK_MS);
         // We only know how old it is by our own clock, which may have been set back.
         let clock = at.control.clock(at.now);
         let age = |(now, then): (i64, i64)| (at.now - now).min(clock - then);
-        let heard = |agent: AgentIndex| self.heard[agent].is_some_and(|it| age(it) <= patience);
+        let heard =
+            |agent: AgentIndex| self.heard[agent].is_some_and(|it| age(it) <= patience.as_millis());
         let speaks = |region: &&usize| at.cast.agents_of(**region).any(heard);
         let speaking = watched.seats.iter().filter(speaks).count();
         let (voters, needed) = fewest_votes(at, monitor);

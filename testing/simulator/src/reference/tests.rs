@@ -8,14 +8,15 @@ use crate::scenario::read;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::correlation::{Scope, evaluate};
+use hyperverge_control_core::ids::{GroupId, IncidentId};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{Cause, CauseKind};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
-use uuid::Uuid;
 
 /// A fleet of three regions and four unrelated monitors, with the fault that `more` says.
 struct Case {
@@ -41,14 +42,19 @@ impl Case {
         let mut control = Control::new(&cast, true);
         for (monitor, watched) in cast.monitors.iter().enumerate() {
             for region in 0..3 {
-                let slots = Slots::spread(watched.id, 10_000, u32::try_from(region).unwrap(), 3);
+                let slots = Slots::spread(
+                    watched.id,
+                    TimeDelta::from_secs(10),
+                    u32::try_from(region).unwrap(),
+                    3,
+                );
                 let row = AssignmentRow {
                     agent: region,
                     revision: 1,
                     first_slot: 0,
                     slots,
                     last_slot: None,
-                    assigned_at: EPOCH_MS,
+                    assigned_at: Timestamp::from_millis(EPOCH_MS),
                     ended_at: None,
                     predecessor_through: None,
                 };
@@ -100,12 +106,12 @@ impl Case {
             cause: Some(cause.to_owned()),
             summary: String::new(),
             regions: Vec::new(),
-            started_at: 0,
-            opened_at: 0,
+            started_at: Timestamp::UNIX_EPOCH,
+            opened_at: Timestamp::UNIX_EPOCH,
             resolved_at: None,
             recovered_at: None,
             last_event: 1,
-            changed_at: 0,
+            changed_at: Timestamp::UNIX_EPOCH,
             widest_down: None,
             announcement: None,
             flaps: false,
@@ -262,7 +268,9 @@ fn a_verdict_that_misses_a_quorum() {
     let mut case = Case::new(REFUSED);
     case.now = 204_000;
     case.turns(0, Verdict::Unknown);
-    (0..3).for_each(|agent| case.control.db.complete.put(agent, EPOCH_MS + 204_000));
+    (0..3).for_each(|agent| {
+        case.control.db.complete.put(agent, Timestamp::from_millis(EPOCH_MS + 204_000))
+    });
     case.sees(0, 0, true);
     case.sees(0, 1, true);
     case.wait(12);
@@ -332,14 +340,14 @@ fn who_joins_a_page_below_the_quorum() {
     let mut case = Case::new("");
     case.opens(1, 0);
     let group = hyperverge_control_core::paging::StoredGroup {
-        id: Uuid::from_u128(1),
+        id: GroupId::from_u128(1),
         cause: Cause { kind: CauseKind::Host, value: "edge".to_owned() },
         summary: String::new(),
-        lead_incident_id: Uuid::from_u128(9),
-        opened_at: 0,
+        lead_incident_id: IncidentId::from_u128(9),
+        opened_at: Timestamp::UNIX_EPOCH,
         resolved_at: None,
-        newest_started_at: 0,
-        interval_ms: 0,
+        newest_started_at: Timestamp::UNIX_EPOCH,
+        interval_ms: TimeDelta::ZERO,
         paged: true,
         quiet: false,
     };
@@ -429,8 +437,8 @@ fn missing_notification_and_missing_resolution_are_found() {
 fn what_is_not_at_rest() {
     let mut case = Case::new("");
     case.opens(1, 0);
-    case.control.db.lost.put(0, 0);
-    case.control.db.distrusted.put(1, 0);
+    case.control.db.lost.put(0, Timestamp::UNIX_EPOCH);
+    case.control.db.distrusted.put(1, Timestamp::UNIX_EPOCH);
     case.finish();
     let broken = case.reference.violations.join("\n");
     for wanted in ["#1 of m0 is still open", "a-1 is still taken as lost", "b-1 has not got"] {
@@ -466,12 +474,19 @@ fn what_the_store_refuses() {
 #[test]
 fn history_off_by_more_than_two_intervals_is_wrong() {
     let mut case = Case::new(REFUSED);
-    (0..3).for_each(|region| case.control.db.able.put((0, region), EPOCH_MS));
+    (0..3)
+        .for_each(|region| case.control.db.able.put((0, region), Timestamp::from_millis(EPOCH_MS)));
     let at = At { cast: &case.cast, truth: &case.truth, control: &case.control, now: 1_500_000 };
     let wrong = |from: i64, until: i64| {
         let changes = [(0, Verdict::Up), (from, Verdict::Down), (until, Verdict::Up)];
         let changes = changes.map(|(second, verdict)| (EPOCH_MS + second * 1_000, Some(verdict)));
-        uptime::compare(&at, 0, &changes).1.concat()
+        uptime::compare(
+            &at,
+            0,
+            &changes.map(|(since, verdict)| (Timestamp::from_millis(since), verdict)),
+        )
+        .1
+        .concat()
     };
     assert_eq!(wrong(200, 420), "");
     assert_eq!(wrong(220, 400), "");

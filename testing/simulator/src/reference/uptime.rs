@@ -12,6 +12,7 @@ use crate::scenario::{FaultKind, Side};
 use crate::world::cast::{CastMonitor, MonitorIndex, RegionIndex};
 use crate::world::truth::{Extent, Failure};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
 use std::ops::Range;
 
@@ -29,7 +30,12 @@ const EARLIER_CHECKS: i64 = 15;
 pub(super) fn compare_all(at: &At<'_>) -> (u64, Vec<String>) {
     let (mut outages, mut broken) = (0, Vec::new());
     for monitor in 0..at.cast.monitors.len() {
-        let changes = history::verdicts(&at.control.db, at.cast, monitor, EPOCH_MS + at.now);
+        let changes = history::verdicts(
+            &at.control.db,
+            at.cast,
+            monitor,
+            Timestamp::from_millis(EPOCH_MS + at.now),
+        );
         let (found, wrong) = compare(at, monitor, &changes);
         outages += found;
         broken.extend(wrong);
@@ -45,7 +51,7 @@ pub(super) fn compare(
 ) -> (u64, Vec<String>) {
     let past = Past::of(at, monitor);
     let is_down = |now: i64| {
-        let newest = changes.iter().rfind(|(since, _)| since - EPOCH_MS <= now);
+        let newest = changes.iter().rfind(|(since, _)| since.as_millis() - EPOCH_MS <= now);
         newest.is_some_and(|(_, verdict)| *verdict == Some(Verdict::Down))
     };
     let regions = 0..at.cast.regions.len();
@@ -98,7 +104,7 @@ impl<'a> Past<'a> {
     fn of(at: &'a At<'a>, monitor: MonitorIndex) -> Self {
         let revisions = at.control.db.revisions_of(monitor).map(|revision| {
             let spec = Some(&revision.spec).filter(|_| !revision.deleted);
-            (revision.created_at - EPOCH_MS, at.cast.changed(monitor, spec))
+            (revision.created_at.as_millis() - EPOCH_MS, at.cast.changed(monitor, spec))
         });
         let revisions: Vec<_> = revisions.collect();
         let interval = revisions.iter().map(|(_, it)| it.interval).max().unwrap_or(0);
@@ -153,12 +159,13 @@ impl<'a> Past<'a> {
         let recovery = (i64::from(policy.recover_after) + 1) * self.interval;
         let meets = |gap: &Range<i64>| gap.start < now + recovery && now - recovery < gap.end;
         let has_gap = self.gaps[region].iter().any(meets);
-        let lag = if has_gap { recovery + policy.stale_after_ms } else { 2 * self.interval };
+        let lag =
+            if has_gap { recovery + policy.stale_after_ms.as_millis() } else { 2 * self.interval };
         let first_check = at.control.db.able.get(&(monitor, region));
         fails(now - lag, now + STEP_MS)
             || (fails(now - recovery, now)
                 && (fails(now, now + recovery) || now + recovery > at.now))
-            || first_check.is_none_or(|first| first - EPOCH_MS > now)
+            || first_check.is_none_or(|first| first.as_millis() - EPOCH_MS > now)
     }
 }
 
@@ -183,7 +190,8 @@ fn gaps(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i6
         |it: &Extent| if it.kind == FaultKind::AgentCrash { back_at(it.until) } else { it.until };
     let faults = at.truth.extents.iter().filter(loses_results).map(|it| (it.from, end(it)));
     let periods = at.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_here(agent));
-    let distrust = periods
-        .map(|((_, from), until)| (from - EPOCH_MS, until.map_or(at.now, |it| it - EPOCH_MS)));
+    let distrust = periods.map(|((_, from), until)| {
+        (from.as_millis() - EPOCH_MS, until.map_or(at.now, |it| it.as_millis() - EPOCH_MS))
+    });
     faults.chain(distrust).map(|(from, until)| from - GAP_MS..until + GAP_MS).collect()
 }

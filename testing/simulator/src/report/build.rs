@@ -167,7 +167,7 @@ fn opened(
         subject: subject_name(&world.cast, subject),
         opened_ms: at,
         resolved_ms: None,
-        started_ms: row.started_at - EPOCH_MS,
+        started_ms: row.started_at.as_millis() - EPOCH_MS,
         verdict: String::new(),
         scope: String::new(),
         widest_scope: None,

@@ -5,12 +5,13 @@ use super::problems::Problems;
 use super::{Bound, Scenario, faults, ms};
 use crate::limits::{AGENTS, CHANNELS, DURATION_MS, FAULTS, REGIONS, REPLICAS};
 use crate::world::cast::suppression;
+use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 const SLUG_RULE: &str = "must be a slug: a-z, 0-9 and -, at most 63";
 
@@ -165,7 +166,9 @@ fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
             continue;
         }
         // The text of both kinds is `name` here, as of a maintenance window.
-        for own in suppression(SuppressionKind::Maintenance, entry, Uuid::nil()).check(0) {
+        for own in suppression(SuppressionKind::Maintenance, entry, SuppressionId::nil())
+            .check(Timestamp::UNIX_EPOCH)
+        {
             let (field, rule) = match own.field.as_str() {
                 "ends_at" => ("for", "must be above 0".to_owned()),
                 field => (field, own.rule),

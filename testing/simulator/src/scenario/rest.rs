@@ -47,7 +47,7 @@ fn least_of(scenario: &Scenario) -> Least {
     let ours = truth.extents.iter().any(is_felt);
     let mut least = match (ours, scenario.changes.is_empty()) {
         (true, _) => Least {
-            time: MIN_DISTRUST_MS,
+            time: MIN_DISTRUST_MS.as_millis(),
             why: format!("an agent stays distrusted for {MIN_DISTRUST_MS} ms"),
         },
         (false, false) => {
@@ -97,7 +97,7 @@ fn of_monitor(
     }
     let policy = &watched.monitor.spec.policy;
     let recovered = i64::from(watched.thresholds.recover_after) * watched.interval;
-    if may_flap(truth, &failing, &policy.flap, watched.thresholds.stale_after_ms) {
+    if may_flap(truth, &failing, &policy.flap, watched.thresholds.stale_after_ms.as_millis()) {
         (
             recovered.saturating_add(ms(policy.flap.settle)),
             "`recover_after` checks and `flap.settle`",

@@ -5,13 +5,14 @@ use crate::random::{Random, Stream};
 use crate::scenario::{Monitor, Scenario, SuppressionEntry, ms};
 use hyperverge_control_core::assignment::seat_names;
 use hyperverge_control_core::correlation::Thresholds;
+use hyperverge_control_core::ids::{MonitorId, RegionId, SuppressionId};
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::{Suppression, SuppressionKind};
 use hyperverge_control_core::paging::network_of;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// A place in [`Cast::monitors`].
 pub type MonitorIndex = usize;
@@ -27,8 +28,8 @@ pub struct Cast {
     pub regions: Vec<CastRegion>,
     pub agents: Vec<CastAgent>,
     pub monitors: Vec<CastMonitor>,
-    pub monitor_by_id: BTreeMap<Uuid, MonitorIndex>,
-    pub region_by_id: BTreeMap<Uuid, RegionIndex>,
+    pub monitor_by_id: BTreeMap<MonitorId, MonitorIndex>,
+    pub region_by_id: BTreeMap<RegionId, RegionIndex>,
     pub channels: Vec<String>,
     pub routes: Vec<Route>,
     pub suppressions: Vec<Suppression>,
@@ -42,7 +43,7 @@ pub struct Cast {
 /// A region.
 #[derive(Debug)]
 pub struct CastRegion {
-    pub id: Uuid,
+    pub id: RegionId,
     pub name: String,
     pub provider: Option<String>,
     /// One way to the control plane, ms.
@@ -60,7 +61,7 @@ pub struct CastAgent {
 /// A monitor.
 #[derive(Debug)]
 pub struct CastMonitor {
-    pub id: Uuid,
+    pub id: MonitorId,
     pub monitor: Monitor,
     /// The same specification, to share.
     pub spec: Arc<MonitorSpec>,
@@ -164,15 +165,23 @@ impl Cast {
 pub(crate) fn suppression(
     kind: SuppressionKind,
     entry: &SuppressionEntry,
-    id: Uuid,
+    id: SuppressionId,
 ) -> Suppression {
     let starts_at = EPOCH_MS + ms(entry.at);
     let ends_at = starts_at + ms(entry.lasts);
     let (text, matchers) = (entry.name.clone(), entry.matchers.clone());
-    Suppression { id, kind, text, matchers, incident_id: None, starts_at, ends_at }
+    Suppression {
+        id,
+        kind,
+        text,
+        matchers,
+        incident_id: None,
+        starts_at: Timestamp::from_millis(starts_at),
+        ends_at: Timestamp::from_millis(ends_at),
+    }
 }
 
-fn cast(monitor: &Monitor, regions: &[CastRegion], id: Uuid) -> CastMonitor {
+fn cast(monitor: &Monitor, regions: &[CastRegion], id: MonitorId) -> CastMonitor {
     let spec = &monitor.spec;
     let named = spec.regions.iter().map(String::as_str);
     let names = seat_names(named, regions.iter().map(|region| region.name.as_str()));

@@ -30,6 +30,7 @@ const PROGRAM: Layers = &[
 ];
 
 const CORE: Layers = &[
+    &["ids", "time"],
     &["time_text", "words"],
     &["capacity", "client_address", "probe_metrics", "rate_limit", "sqlite_file"],
     &["liveness", "secrets", "severity", "shared_key", "subject", "watchdog"],

@@ -12,13 +12,14 @@ use crate::notification::{
     AttemptResult, Content, HttpAnswer, HttpRequest, Notice, Outgoing, Payload,
 };
 use crate::secrets::Form;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 /// Alertmanager ends an alert this long after its last repetition, ms. It is repeated each minute.
-const LASTS_MS: i64 = 240_000;
+const LASTS_MS: TimeDelta = TimeDelta::from_mins(4);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -115,7 +116,7 @@ impl Channel for AlertmanagerConfig {
         matches!(outgoing.content, Content::Notice(..)).then(|| alert(outgoing))
     }
 
-    fn remind(&self, references: Vec<Value>, now: i64) -> Option<HttpRequest> {
+    fn remind(&self, references: Vec<Value>, now: Timestamp) -> Option<HttpRequest> {
         let alerts: Vec<Value> = references.into_iter().map(|alert| lasting(alert, now)).collect();
         (!alerts.is_empty()).then(|| self.post(&alerts))
     }
@@ -167,19 +168,19 @@ fn labels(notice: &Notice) -> Value {
 }
 
 /// The alert of an open incident lasts until the next repetition.
-fn lasting(mut alert: Value, now: i64) -> Value {
+fn lasting(mut alert: Value, now: Timestamp) -> Value {
     if alert["endsAt"].is_null() {
         alert["endsAt"] = json!(time(now.saturating_add(LASTS_MS)));
     }
     alert
 }
 
-fn ended(mut alert: Value, now: i64) -> Value {
+fn ended(mut alert: Value, now: Timestamp) -> Value {
     alert["endsAt"] = json!(time(now));
     alert
 }
 
-fn time(ms: i64) -> String {
-    let digits = if ms % 1_000 == 0 { 0 } else { 3 };
-    format!("{:.digits$}+00:00", hyperverge_protocol::date::utc(ms))
+fn time(ms: Timestamp) -> String {
+    let digits = if ms % TimeDelta::from_secs(1) == TimeDelta::ZERO { 0 } else { 3 };
+    format!("{:.digits$}+00:00", hyperverge_protocol::date::utc(ms.as_millis()))
 }

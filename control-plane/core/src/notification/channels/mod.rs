@@ -53,6 +53,7 @@ pub(super) use words::{lists, plain, summary};
 use super::limits::CHANNEL_KEY_CHARS;
 use super::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
 use crate::secrets::Form;
+use crate::time::Timestamp;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -116,7 +117,7 @@ pub trait Channel: Send + Sync {
 
     /// Repeats the state of incidents each minute, for a kind that [forgets](KindInfo::forgets).
     /// `references` are those of open incidents and of some that ended recently. `now` in ms.
-    fn remind(&self, _references: Vec<Value>, _now: i64) -> Option<HttpRequest> {
+    fn remind(&self, _references: Vec<Value>, _now: Timestamp) -> Option<HttpRequest> {
         None
     }
 }

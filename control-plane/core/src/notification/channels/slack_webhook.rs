@@ -145,8 +145,9 @@ fn escaped(text: &str, limit: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ids::DeliveryId;
     use crate::notification::{ChannelConfig, ChannelKind, Content, Message};
-    use uuid::Uuid;
+    use crate::time::units::ts;
 
     const URL: &str = "https://hooks.slack.com/services/T0123/B0456/abcdEFGH0123ijkl";
 
@@ -156,10 +157,10 @@ mod tests {
 
     fn sent(message: Message) -> Value {
         let outgoing = Outgoing {
-            id: Uuid::nil(),
+            id: DeliveryId::nil(),
             channel_name: "ops".into(),
             recipient: String::new(),
-            content: Content::Test { at: 0 },
+            content: Content::Test { at: ts(0) },
             message,
             channel_id: None,
             opening_id: None,

@@ -9,7 +9,8 @@ use super::{Channel, FieldForm, KindInfo, SecretText};
 use crate::notification::limits::WEBHOOK_BODY_BYTES;
 use crate::notification::{Content, HttpRequest, Outgoing, Payload};
 use crate::secrets::Form;
-use hyperverge_protocol::date::rfc3339;
+use crate::time::Timestamp;
+use crate::time_text::rfc3339;
 use hyperverge_protocol::egress::{self, AddressRule, EgressPolicy};
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::limits::TARGET_BYTES;
@@ -105,7 +106,7 @@ pub(in crate::notification) fn webhook_data(outgoing: &Outgoing) -> Value {
     }
 }
 
-fn test(outgoing: &Outgoing, at: i64) -> Value {
+fn test(outgoing: &Outgoing, at: Timestamp) -> Value {
     json!({
         "type": "channel.test",
         "timestamp": rfc3339(at),

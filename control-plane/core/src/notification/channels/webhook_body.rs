@@ -1,14 +1,14 @@
 //! The body of a webhook. It borrows its texts, because a large outage needs thousands of them.
 
+use crate::ids::IncidentId;
 use crate::notification::{
     Circumstances, Notice, NoticeAffected, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeRegion,
     NoticeSubject, Outgoing, Standing, in_words,
 };
-use hyperverge_protocol::date::rfc3339;
+use crate::time_text::rfc3339;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The body of a notification, as its receiver gets it.
 #[derive(Serialize)]
@@ -20,7 +20,7 @@ pub(super) struct WebhookBody<'a> {
 
 #[derive(Serialize)]
 pub(super) struct Data<'a> {
-    incident_id: Uuid,
+    incident_id: IncidentId,
     event_number: i64,
     state: &'static str,
     headline: &'a str,
@@ -131,7 +131,7 @@ impl<'a> WebhookBody<'a> {
             replayed: circumstances.replayed,
             truncated: !with_words,
             late: circumstances.late_by().map(|late| Late {
-                late_by_seconds: late / 1_000,
+                late_by_seconds: late.as_secs(),
                 incident_now: circumstances.standing.as_ref().map(standing),
             }),
         };

@@ -1,6 +1,7 @@
 //! Texts for all channels that people read.
 
 use super::super::{Content, Message, NoticeKind, Outgoing};
+use crate::time::Timestamp;
 use hyperverge_protocol::egress::parse_url;
 
 /// How urgent a message is.
@@ -39,7 +40,7 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
 }
 
 /// When the alert ended, for receivers that hold alerts. A late message must not open one that is over.
-pub(super) fn ended_at(outgoing: &Outgoing) -> Option<i64> {
+pub(super) fn ended_at(outgoing: &Outgoing) -> Option<Timestamp> {
     let Content::Notice(notice, circumstances) = &outgoing.content else { return None };
     match notice.kind {
         NoticeKind::Resolved => notice.resolved_at_ms.or(Some(circumstances.made_at)),

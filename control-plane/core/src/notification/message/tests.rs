@@ -1,8 +1,10 @@
 //! Tests of the words of notifications.
 
 use super::*;
+use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeSubject;
 use crate::recovery::{End, EndFacts, Ending};
+use crate::time::units::{ms, ts};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -10,7 +12,7 @@ fn region(name: &str, state: &str, reason: Option<&str>) -> NoticeRegion {
     NoticeRegion {
         region: name.into(),
         state: state.into(),
-        since_ms: Some(0),
+        since_ms: Some(ts(0)),
         reason: reason.map(str::to_owned),
         message: None,
         failure: None,
@@ -20,7 +22,7 @@ fn region(name: &str, state: &str, reason: Option<&str>) -> NoticeRegion {
 fn notice(kind: NoticeKind) -> Notice {
     Notice {
         kind,
-        incident_id: Uuid::nil(),
+        incident_id: IncidentId::nil(),
         event_number: 1,
         subject: NoticeSubject {
             kind: "monitor".into(),
@@ -38,9 +40,9 @@ fn notice(kind: NoticeKind) -> Notice {
             region("us-east", "up", None),
             region("ap-south", "down", Some("tls_expired")),
         ],
-        started_at_ms: 1_767_323_045_000,
-        opened_at_ms: 1_767_323_050_000,
-        resolved_at_ms: (kind == NoticeKind::Resolved).then_some(1_767_323_770_000),
+        started_at_ms: ts(1_767_323_045_000),
+        opened_at_ms: ts(1_767_323_050_000),
+        resolved_at_ms: (kind == NoticeKind::Resolved).then_some(ts(1_767_323_770_000)),
         recovered_at_ms: None,
         end: None,
         title: None,
@@ -80,7 +82,7 @@ fn title_leads_and_name_stays() {
 #[test]
 fn group_makes_one_message() {
     let group = NoticeGroup {
-        id: Uuid::nil(),
+        id: GroupId::nil(),
         cause: "host edge.example.com".into(),
         title: "42 monitors on the host edge.example.com".into(),
         summary: "42 monitors on the host edge.example.com are down".into(),
@@ -114,7 +116,7 @@ fn group_makes_one_message() {
 fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
     let began = 1_767_323_045_000;
     let group = NoticeGroup {
-        id: Uuid::nil(),
+        id: GroupId::nil(),
         cause: "host edge.example.com".into(),
         title: "2 monitors on the host edge.example.com".into(),
         summary: "2 monitors on the host edge.example.com are down".into(),
@@ -126,13 +128,14 @@ fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
         stopped_count: 0,
         unrecovered: None,
         details: Vec::new(),
-        started_at_ms: Some(began - 60_000),
-        resolved_at_ms: Some(began + 900_000),
+        started_at_ms: Some(ts(began - 60_000)),
+        resolved_at_ms: Some(ts(began + 900_000)),
     };
     let composed = |kind, lead_is_over| {
         let own = notice(kind);
         let resolved_at_ms = if lead_is_over { Some(began + 120_000) } else { None };
-        let notice = Notice { group: Some(group.clone()), resolved_at_ms, ..own };
+        let notice =
+            Notice { group: Some(group.clone()), resolved_at_ms: resolved_at_ms.map(ts), ..own };
         compose(&notice, None, &in_time(&notice))
     };
     let resolved = composed(NoticeKind::Resolved, true);
@@ -181,9 +184,9 @@ fn the_headline_says_what_and_where() {
 fn an_outage_lasts_until_the_target_was_up_again() {
     let began = notice(NoticeKind::Resolved).started_at_ms;
     let settled = Notice {
-        recovered_at_ms: Some(began + 99_000),
+        recovered_at_ms: Some(began + ms(99_000)),
         end: None,
-        resolved_at_ms: Some(began + 710_000),
+        resolved_at_ms: Some(began + ms(710_000)),
         ..notice(NoticeKind::Resolved)
     };
     let message = compose(&settled, None, &in_time(&settled));
@@ -215,11 +218,11 @@ fn the_facts_answer_what_since_where_why() {
 fn a_late_message_says_so_and_how_the_incident_stands_now() {
     let opened = notice(NoticeKind::Opened);
     let late = Circumstances {
-        now: opened.opened_at_ms + 3_600_000,
+        now: opened.opened_at_ms + ms(3_600_000),
         standing: Some(Standing {
             state: "resolved".into(),
             verdict: "up".into(),
-            resolved_at_ms: Some(1_767_323_770_000),
+            resolved_at_ms: Some(ts(1_767_323_770_000)),
         }),
         ..in_time(&opened)
     };
@@ -231,7 +234,7 @@ fn a_late_message_says_so_and_how_the_incident_stands_now() {
         ]
     );
     let replayed = Circumstances { replayed: true, ..in_time(&opened) };
-    assert_eq!(replayed.late_by(), Some(0), "a replay always says so");
+    assert_eq!(replayed.late_by(), Some(ms(0)), "a replay always says so");
 }
 
 proptest! {

@@ -15,11 +15,12 @@ use super::{AlertKey, AlertMessage, Comparison, HeldMember, Level};
 use crate::incident::{Finding, Incident};
 use crate::notification::{NoticeFollowUp, NoticeKind};
 use crate::paging::{GROUP_UPDATE_MS, StoredGroup};
+use crate::time::{TimeDelta, Timestamp};
 
 /// How long the last members of a group get to recover, besides an interval, ms.
-const LAST_MEMBER_MS: i64 = 10_000;
+const LAST_MEMBER_MS: TimeDelta = TimeDelta::from_secs(10);
 /// The longest interval that counts for that, ms.
-const LAST_MEMBER_INTERVAL_MS: i64 = 60_000;
+const LAST_MEMBER_INTERVAL_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// An alert with the present state of its members.
 pub(super) struct Alert<'a> {
@@ -110,7 +111,8 @@ impl<'a> Comparison<'a> {
         let Some(group) = alert.group.filter(goes_on) else { return true };
         let last = alert.members.iter().filter_map(|it| it.incident.resolved_at).max();
         let wait = group.interval_ms.min(LAST_MEMBER_INTERVAL_MS) + LAST_MEMBER_MS;
-        let Some(last) = last.filter(|at| (0..wait).contains(&(self.now - at))) else {
+        let Some(last) = last.filter(|at| (TimeDelta::ZERO..wait).contains(&(self.now - *at)))
+        else {
             return true;
         };
         self.compare_at(alert.members[0].incident, last + wait);
@@ -138,8 +140,9 @@ impl<'a> Comparison<'a> {
         }
         let outbox = self.snapshot.outbox.get(&alert.key);
         // A time in the future comes from before the clock was set back.
-        let recent_at =
-            outbox.map(|it| it.at).filter(|at| (0..GROUP_UPDATE_MS).contains(&(self.now - at)));
+        let recent_at = outbox
+            .map(|it| it.at)
+            .filter(|at| (TimeDelta::ZERO..GROUP_UPDATE_MS).contains(&(self.now - *at)));
         if let Some(new) = alert.members.iter().find(|member| member.is_new()) {
             match recent_at.filter(|_| step.is_none() && named().any(Member::fails)) {
                 Some(at) => self.compare_at(new.incident, at + GROUP_UPDATE_MS),
@@ -154,7 +157,7 @@ impl<'a> Comparison<'a> {
         if has_widened(alert) && !(is_read && recent_at.is_some()) {
             return Some((NoticeKind::Widened, None));
         }
-        let last = outbox.map_or((0, false), |it| (it.at, it.is_pending));
+        let last = outbox.map_or((Timestamp::UNIX_EPOCH, false), |it| (it.at, it.is_pending));
         self.reminder(alert.key.channel_id, incidents, last)
             .map(|it| (NoticeKind::Reminder, Some(it)))
     }

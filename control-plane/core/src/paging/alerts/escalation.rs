@@ -6,17 +6,18 @@
 use super::held::Held;
 use super::wanted::{Audibility, UNSTEADY_MS};
 use super::{AlertKey, Comparison};
+use crate::ids::{ChannelId, IncidentId, MonitorId};
 use crate::incident::{Incident, IncidentState};
 use crate::notification::NoticeFollowUp;
 use crate::notification::route::{Route, matching};
+use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::joined;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// How long steps and reminders wait for a failed check after an absence of the control plane, ms.
-pub const RETURN_MS: i64 = 60_000;
-const RETURN_POLL_MS: i64 = 2_000;
+pub const RETURN_MS: TimeDelta = TimeDelta::from_mins(1);
+const RETURN_POLL_MS: TimeDelta = TimeDelta::from_secs(2);
 
 /// The step that each alert has reached and lacks a message for.
 type Steps = BTreeMap<AlertKey, NoticeFollowUp>;
@@ -27,7 +28,7 @@ impl<'a> Comparison<'a> {
         let (snapshot, mut steps) = (self.snapshot, Steps::new());
         for route in self.recipients.routes.iter().filter(|route| !route.escalate.is_empty()) {
             let Some(since) = route.applies_since(self.now) else { continue };
-            let mut threads: BTreeMap<Uuid, Vec<&Incident>> = BTreeMap::new();
+            let mut threads: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
             for incident in snapshot.paging.incidents.values().filter(|it| self.is_unattended(it)) {
                 if route.matches.mismatches(&snapshot.paging.facts(incident)).is_empty() {
                     threads.entry(snapshot.lead_of(incident)).or_default().push(incident);
@@ -43,13 +44,14 @@ impl<'a> Comparison<'a> {
     fn take_steps(
         &mut self,
         matched: &[&Incident],
-        (route, since): (&Route, i64),
+        (route, since): (&Route, Timestamp),
         held: &mut Held,
         steps: &mut Steps,
     ) {
         let (snapshot, recipients) = (self.snapshot, self.recipients);
         let Some(first) = matched.iter().min_by_key(|it| announced_at(it)) else { return };
-        let ids = first.monitor_id().into_iter().chain([first.id, snapshot.lead_of(first)]);
+        let incident_ids = [first.id, snapshot.lead_of(first)].map(IncidentId::as_uuid);
+        let ids = first.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
         let paused = ids.filter_map(|id| snapshot.paused.get(&id)).flatten();
         let (from, paused) = (announced_at(first).max(since), joined(paused.cloned().collect()));
         // If several steps are due after an absence, a channel gets the last one.
@@ -84,9 +86,9 @@ impl<'a> Comparison<'a> {
     /// one is not delivered yet.
     pub(super) fn reminder(
         &mut self,
-        channel_id: Uuid,
+        channel_id: ChannelId,
         members: &[&'a Incident],
-        (at, is_pending): (i64, bool),
+        (at, is_pending): (Timestamp, bool),
     ) -> Option<NoticeFollowUp> {
         let channel = self.recipients.channels.get(&channel_id).filter(|it| !it.is_disabled)?;
         let due_at = at + channel.remind_every_ms?;
@@ -121,7 +123,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Whether the channel is responsible for the incident now, or at a later step.
-    fn is_on_duty(&self, incident: &Incident, channel_id: Uuid) -> bool {
+    fn is_on_duty(&self, incident: &Incident, channel_id: ChannelId) -> bool {
         let (recipients, paging) = (self.recipients, &self.snapshot.paging);
         let routes = matching(recipients.present_routes(), &paging.facts(incident));
         let steps = routes.into_iter().flat_map(|route| &route.escalate);
@@ -131,18 +133,18 @@ impl<'a> Comparison<'a> {
     }
 }
 
-fn announced_at(incident: &Incident) -> i64 {
+fn announced_at(incident: &Incident) -> Timestamp {
     incident.announcement.map_or(incident.opened_at, |announcement| announcement.at)
 }
 
 /// When `ms` have passed since `from`, without the time in `pauses`.
-fn after_pauses(from: i64, ms: i64, pauses: &[Range<i64>]) -> i64 {
+fn after_pauses(from: Timestamp, ms: TimeDelta, pauses: &[Range<Timestamp>]) -> Timestamp {
     let (mut at, mut left) = (from, ms);
     for pause in pauses {
         if pause.start >= at + left {
             break;
         }
-        left -= (pause.start - at).max(0);
+        left -= (pause.start - at).max(TimeDelta::ZERO);
         at = at.max(pause.end);
     }
     at + left

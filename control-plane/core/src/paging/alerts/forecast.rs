@@ -4,14 +4,15 @@
 //! follows the hours of routes and the end of a silence as the messages do.
 
 use super::{AlertChanges, AlertKey, AlertMessage, AlertSnapshot, Outbox, compare};
+use crate::ids::{ChannelId, IncidentId};
 use crate::incident::{Incident, IncidentState};
 use crate::notification::suppression::ActiveSuppression;
 use crate::paging::RecipientResolver;
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// How far a forecast looks ahead, ms. It exceeds the latest step and the rarest reminder.
-pub const FORECAST_MS: i64 = 8 * 86_400_000;
+pub const FORECAST_MS: TimeDelta = TimeDelta::from_days(8);
 /// How many comparisons a search for one follow-up takes at most.
 const COMPARISONS: usize = 32;
 
@@ -30,8 +31,8 @@ pub struct Forecast {
 /// The messages of one time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FollowUp {
-    pub at: i64,
-    pub channels: BTreeSet<Uuid>,
+    pub at: Timestamp,
+    pub channels: BTreeSet<ChannelId>,
     /// The route and the number of its step. A reminder has neither.
     pub route: Option<String>,
     pub step: Option<usize>,
@@ -41,8 +42,8 @@ pub struct FollowUp {
 pub fn forecast(
     mut snapshot: AlertSnapshot,
     recipients: &RecipientResolver,
-    incident_id: Uuid,
-    now: i64,
+    incident_id: IncidentId,
+    now: Timestamp,
 ) -> Forecast {
     (snapshot.is_frozen, snapshot.returned_at) = (true, None);
     snapshot.outbox.values_mut().for_each(|outbox| outbox.is_pending = false);
@@ -51,7 +52,7 @@ pub fn forecast(
     };
     let open: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_concerned).collect();
     let unacknowledged = open.iter().filter(|it| it.state == IncidentState::Open);
-    let ids: BTreeSet<Uuid> = unacknowledged.map(|it| it.id).collect();
+    let ids: BTreeSet<IncidentId> = unacknowledged.map(|it| it.id).collect();
     // Frequent reminders would use up the comparisons before the next step.
     let mut steps = recipients.clone();
     steps.channels.values_mut().for_each(|channel| channel.remind_every_ms = None);
@@ -73,8 +74,8 @@ pub fn forecast(
 fn next(
     mut snapshot: AlertSnapshot,
     mut recipients: RecipientResolver,
-    (ids, is_step): (&BTreeSet<Uuid>, bool),
-    now: i64,
+    (ids, is_step): (&BTreeSet<IncidentId>, bool),
+    now: Timestamp,
 ) -> Option<FollowUp> {
     let mut at = now;
     for _ in 0..COMPARISONS {
@@ -101,7 +102,7 @@ fn key(message: &AlertMessage) -> AlertKey {
 
 impl AlertSnapshot {
     /// The snapshot after `changes` are stored, and their messages delivered.
-    fn take_over(&mut self, changes: &AlertChanges, at: i64) {
+    fn take_over(&mut self, changes: &AlertChanges, at: Timestamp) {
         let rows = self.held.iter().chain(&changes.held);
         let rows: BTreeMap<_, _> =
             rows.map(|row| ((row.incident_id, row.key.channel_id), *row)).collect();

@@ -1,24 +1,25 @@
 //! What the channels hold.
 
 use crate::correlation::{FAILURE_RATE, Scope};
+use crate::ids::{ChannelId, IncidentId};
 use crate::incident::{Finding, Incident};
 use crate::severity::Severity;
+use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// An alert of one channel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AlertKey {
     /// The incident whose id its messages have.
-    pub lead: Uuid,
-    pub channel_id: Uuid,
+    pub lead: IncidentId,
+    pub channel_id: ChannelId,
 }
 
 /// An incident in an alert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeldMember {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub key: AlertKey,
     pub level: Level,
     /// The lead's event of the first message that named it. `None`: it waits for that message.
@@ -85,7 +86,7 @@ impl Level {
 pub struct Outbox {
     pub first_event: i64,
     /// When the newest was made.
-    pub at: i64,
+    pub at: Timestamp,
     /// The event of the newest, if that is an end.
     pub end_event: Option<i64>,
     /// One is not delivered yet.
@@ -95,34 +96,36 @@ pub struct Outbox {
 /// Asks for a comparison of an incident's alerts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
-    pub incident_id: Uuid,
-    pub due_at: i64,
+    pub incident_id: IncidentId,
+    pub due_at: Timestamp,
     /// See [`AlertSnapshot::announced_since`](super::AlertSnapshot).
-    pub announced_since: Option<i64>,
+    pub announced_since: Option<Timestamp>,
 }
 
 /// The members of open alerts, by incident and channel.
 #[derive(Debug, Default)]
 pub(super) struct Held {
-    open: BTreeMap<(Uuid, Uuid), HeldMember>,
+    open: BTreeMap<(IncidentId, ChannelId), HeldMember>,
     /// Those of alerts that have ended.
-    ended: BTreeSet<(Uuid, Uuid)>,
+    ended: BTreeSet<(IncidentId, ChannelId)>,
 }
 
 impl Held {
-    pub(super) fn has_ended(&self, incident_id: Uuid, channel_id: Uuid) -> bool {
+    pub(super) fn has_ended(&self, incident_id: IncidentId, channel_id: ChannelId) -> bool {
         self.ended.contains(&(incident_id, channel_id))
     }
 
-    pub(super) fn has(&self, incident_id: Uuid, channel_id: Uuid) -> bool {
+    pub(super) fn has(&self, incident_id: IncidentId, channel_id: ChannelId) -> bool {
         self.open.contains_key(&(incident_id, channel_id))
     }
 
-    pub(super) fn of(&self, incident_id: Uuid) -> impl Iterator<Item = &HeldMember> {
-        self.open.range((incident_id, Uuid::nil())..=(incident_id, Uuid::max())).map(|(_, row)| row)
+    pub(super) fn of(&self, incident_id: IncidentId) -> impl Iterator<Item = &HeldMember> {
+        self.open
+            .range((incident_id, ChannelId::nil())..=(incident_id, ChannelId::max()))
+            .map(|(_, row)| row)
     }
 
-    pub(super) fn key(&self, incident_id: Uuid, channel_id: Uuid) -> Option<AlertKey> {
+    pub(super) fn key(&self, incident_id: IncidentId, channel_id: ChannelId) -> Option<AlertKey> {
         self.open.get(&(incident_id, channel_id)).map(|row| row.key)
     }
 

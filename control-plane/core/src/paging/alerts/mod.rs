@@ -24,9 +24,11 @@ mod wanted;
 mod wording;
 
 use super::{PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
+use crate::ids::{ChannelId, GroupId, IncidentId};
 use crate::incident::{Announcement, Incident};
 use crate::notification::Notice;
 use crate::severity::Severity;
+use crate::time::Timestamp;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -42,21 +44,21 @@ pub struct AlertSnapshot {
     /// The incidents with their monitors and objectives, and the suppressions.
     pub paging: PagingSnapshot,
     /// The groups of the incidents, and those that they lead.
-    pub groups: BTreeMap<Uuid, StoredGroup>,
+    pub groups: BTreeMap<GroupId, StoredGroup>,
     pub held: Vec<HeldMember>,
     pub outbox: BTreeMap<AlertKey, Outbox>,
     /// Incidents with a change that is not announced yet.
-    pub waiting: BTreeSet<Uuid>,
+    pub waiting: BTreeSet<IncidentId>,
     /// What was announced at this time or later has not been compared yet.
-    pub announced_since: Option<i64>,
+    pub announced_since: Option<Timestamp>,
     /// When an older version announced these incidents.
-    pub announced_before: BTreeMap<Uuid, i64>,
+    pub announced_before: BTreeMap<IncidentId, Timestamp>,
     /// When silences and maintenance windows covered each monitor, or an incident that they name.
-    pub paused: BTreeMap<Uuid, Vec<Range<i64>>>,
+    pub paused: BTreeMap<Uuid, Vec<Range<Timestamp>>>,
     /// When the control plane returned from an absence, within the last [`RETURN_MS`].
-    pub returned_at: Option<i64>,
+    pub returned_at: Option<Timestamp>,
     /// See [`PagingChanges::evidence`](super::PagingChanges).
-    pub evidence: BTreeMap<Uuid, Value>,
+    pub evidence: BTreeMap<IncidentId, Value>,
     /// No verdict will change, so no comparison is due to look for that. A forecast assumes this.
     pub is_frozen: bool,
 }
@@ -71,28 +73,28 @@ pub struct AlertChanges {
     pub notes: Vec<TimelineNote>,
     pub regrades: Vec<Regrade>,
     /// The announcements of an older version, in the present form.
-    pub announced: BTreeMap<Uuid, Announcement>,
+    pub announced: BTreeMap<IncidentId, Announcement>,
     /// The warnings that are in an alert for the first time.
-    pub new_warnings: BTreeSet<Uuid>,
+    pub new_warnings: BTreeSet<IncidentId>,
     /// Groups with another summary, or with their first alert.
     pub groups: Vec<StoredGroup>,
     /// When time alone may make a difference, by an incident or the lead of its group.
-    pub due: BTreeMap<Uuid, i64>,
+    pub due: BTreeMap<IncidentId, Timestamp>,
 }
 
 /// A notification for the outbox.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlertMessage {
-    pub channel_id: Uuid,
+    pub channel_id: ChannelId,
     pub notice: Notice,
     /// The incidents of which it is the channel's first message.
-    pub begins: Vec<Uuid>,
+    pub begins: Vec<IncidentId>,
 }
 
 /// An open incident whose severity is not the stored one, or is above its acknowledgement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Regrade {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub severity: Severity,
     pub needs_acknowledgement: bool,
 }
@@ -102,7 +104,7 @@ pub fn compare(
     mut snapshot: AlertSnapshot,
     recipients: &RecipientResolver,
     public_url: &str,
-    now: i64,
+    now: Timestamp,
 ) -> AlertChanges {
     let mut changes = AlertChanges::default();
     let mut held = old_rows::complete(&mut snapshot, recipients, &mut changes);
@@ -120,13 +122,13 @@ struct Comparison<'a> {
     snapshot: &'a AlertSnapshot,
     recipients: &'a RecipientResolver,
     public_url: &'a str,
-    now: i64,
+    now: Timestamp,
     /// The incidents in each group, also the listed ones.
-    by_group: BTreeMap<Uuid, Vec<&'a Incident>>,
+    by_group: BTreeMap<GroupId, Vec<&'a Incident>>,
     /// For each incident, why messages are made, each with its channels. These are its new events.
-    events: BTreeMap<Uuid, Vec<(String, Vec<Uuid>)>>,
+    events: BTreeMap<IncidentId, Vec<(String, Vec<ChannelId>)>>,
     /// The groups that a message describes.
-    described: BTreeSet<Uuid>,
+    described: BTreeSet<GroupId>,
     changes: AlertChanges,
 }
 
@@ -135,10 +137,10 @@ impl<'a> Comparison<'a> {
         snapshot: &'a AlertSnapshot,
         recipients: &'a RecipientResolver,
         public_url: &'a str,
-        now: i64,
+        now: Timestamp,
         changes: AlertChanges,
     ) -> Self {
-        let mut by_group: BTreeMap<Uuid, Vec<&Incident>> = BTreeMap::new();
+        let mut by_group: BTreeMap<GroupId, Vec<&Incident>> = BTreeMap::new();
         for incident in snapshot.paging.incidents.values() {
             if let Some(group) = incident.group_id {
                 by_group.entry(group).or_default().push(incident);
@@ -149,13 +151,13 @@ impl<'a> Comparison<'a> {
     }
 
     /// Asks for another comparison of the incident and its group.
-    fn compare_at(&mut self, incident: &Incident, at: i64) {
+    fn compare_at(&mut self, incident: &Incident, at: Timestamp) {
         let due = self.changes.due.entry(self.snapshot.lead_of(incident)).or_insert(at);
         *due = (*due).min(at);
     }
 
     /// The number of the event for a message. Channels that get one for the same reason share it.
-    fn event(&mut self, lead: &Incident, channel_id: Uuid, why: String) -> i64 {
+    fn event(&mut self, lead: &Incident, channel_id: ChannelId, why: String) -> i64 {
         let events = self.events.entry(lead.id).or_default();
         let index = events.iter().position(|(known, _)| *known == why).unwrap_or(events.len());
         if index == events.len() {
@@ -197,7 +199,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Only a receiver's answer shows that people were notified, so the timeline does not claim it.
-    fn note(&self, incident_id: Uuid, why: &str, channels: &[Uuid]) -> TimelineNote {
+    fn note(&self, incident_id: IncidentId, why: &str, channels: &[ChannelId]) -> TimelineNote {
         let mut channels: Vec<_> =
             channels.iter().filter_map(|id| self.recipients.channels.get(id)).collect();
         channels.sort_by_key(|channel| &channel.name);
@@ -230,7 +232,7 @@ impl AlertSnapshot {
     }
 
     /// The lead of its group, or the incident itself.
-    fn lead_of(&self, incident: &Incident) -> Uuid {
+    fn lead_of(&self, incident: &Incident) -> IncidentId {
         self.group_of(incident).map_or(incident.id, |group| group.lead_incident_id)
     }
 

@@ -4,9 +4,9 @@
 
 use super::held::Held;
 use super::{AlertChanges, AlertKey, AlertSnapshot, HeldMember, Level};
+use crate::ids::IncidentId;
 use crate::incident::{Announcement, Finding};
 use crate::paging::RecipientResolver;
-use uuid::Uuid;
 
 /// The members of all open alerts. Adds the rows that it finds or ends to `changes`.
 pub(super) fn complete(
@@ -24,7 +24,7 @@ pub(super) fn complete(
         changes.held.extend((is_ended != row.is_ended).then_some(HeldMember { is_ended, ..*row }));
         held.insert(HeldMember { is_ended, ..*row });
     }
-    let is_old = |id: &Uuid| snapshot.announced_before.contains_key(id);
+    let is_old = |id: &IncidentId| snapshot.announced_before.contains_key(id);
     for incident in snapshot.paging.incidents.values().filter(|it| is_old(&it.id)) {
         for (channel_id, channel) in &recipients.channels {
             let group = (!channel.is_per_incident).then(|| snapshot.lead_of(incident));

@@ -3,19 +3,20 @@
 use super::held::Held;
 use super::{AlertKey, AlertSnapshot, Comparison, HeldMember, Level, Regrade};
 use crate::correlation::{Scope, Verdict};
+use crate::ids::ChannelId;
 use crate::incident::{Finding, Incident, IncidentState, Track, with_cause};
 use crate::notification::suppression::{ActiveSuppression, incident_suppression};
-use uuid::Uuid;
+use crate::time::{TimeDelta, Timestamp};
 
 /// How soon an incident is compared again that no intent will mark: it flaps or narrows, ms.
-pub(super) const UNSTEADY_MS: i64 = 15_000;
+pub(super) const UNSTEADY_MS: TimeDelta = TimeDelta::from_secs(15);
 
 /// Whether an incident can cause a message now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audibility {
     Audible,
     /// It stays quiet until this time, or until it is marked.
-    Quiet(Option<i64>),
+    Quiet(Option<Timestamp>),
 }
 
 impl AlertSnapshot {
@@ -25,12 +26,16 @@ impl AlertSnapshot {
             && !self.announced_before.contains_key(&incident.id)
     }
 
-    pub(super) fn suppression(&self, incident: &Incident, now: i64) -> Option<ActiveSuppression> {
+    pub(super) fn suppression(
+        &self,
+        incident: &Incident,
+        now: Timestamp,
+    ) -> Option<ActiveSuppression> {
         let (paging, ids) = (&self.paging, [incident.id, self.lead_of(incident)]);
         incident_suppression(&paging.suppressions, &paging.facts(incident), &ids, now)
     }
 
-    pub(super) fn audibility(&self, incident: &Incident, now: i64) -> Audibility {
+    pub(super) fn audibility(&self, incident: &Incident, now: Timestamp) -> Audibility {
         let is_settled = incident.resolved_at.is_none() && !self.waiting.contains(&incident.id);
         let Some(announcement) = incident.announcement.filter(|_| is_settled) else {
             return Audibility::Quiet(None);
@@ -53,7 +58,7 @@ impl AlertSnapshot {
 
 /// Gives open incidents the severity of their present labels. An acknowledgement holds only for the
 /// severity that people knew.
-pub(super) fn regrade(snapshot: &mut AlertSnapshot, held: &Held, now: i64) -> Vec<Regrade> {
+pub(super) fn regrade(snapshot: &mut AlertSnapshot, held: &Held, now: Timestamp) -> Vec<Regrade> {
     let open = snapshot.paging.incidents.values().filter(|it| it.resolved_at.is_none());
     let regrades = open.filter_map(|incident| {
         let severity = snapshot.paging.monitor(incident).map_or(incident.severity, |monitor| {
@@ -119,7 +124,7 @@ impl Comparison<'_> {
     }
 
     /// Fewer regions fail while an outage recovers. That is no reason to notify another route.
-    fn responsible(&self, incident: &Incident, held: &Held) -> Vec<Uuid> {
+    fn responsible(&self, incident: &Incident, held: &Held) -> Vec<ChannelId> {
         let mut found = self.recipients.now(&self.snapshot.paging, incident);
         if incident.scope != Scope::Global && held.of(incident.id).any(|row| row.level.is_global) {
             let everywhere = self.if_global(incident);
@@ -129,13 +134,13 @@ impl Comparison<'_> {
     }
 
     /// The channels of the incident if it failed everywhere.
-    pub(super) fn if_global(&self, incident: &Incident) -> Vec<Uuid> {
+    pub(super) fn if_global(&self, incident: &Incident) -> Vec<ChannelId> {
         let everywhere = Incident { scope: Scope::Global, ..incident.clone() };
         self.recipients.now(&self.snapshot.paging, &everywhere)
     }
 
     /// Puts the incident into an alert of the channel, unless it is in one.
-    pub(super) fn hold(&mut self, held: &mut Held, incident: &Incident, channel_id: Uuid) {
+    pub(super) fn hold(&mut self, held: &mut Held, incident: &Incident, channel_id: ChannelId) {
         if held.has(incident.id, channel_id)
             || incident.details.spared.contains(&channel_id)
             || (incident.resolved_at.is_some() && held.has_ended(incident.id, channel_id))

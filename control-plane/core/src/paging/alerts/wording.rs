@@ -3,6 +3,7 @@
 use super::difference::{Alert, Member};
 use super::{Comparison, HeldMember};
 use crate::correlation::Verdict;
+use crate::ids::IncidentId;
 use crate::incident::Incident;
 use crate::notification::limits::NOTICE_MEMBERS;
 use crate::notification::{Notice, NoticeGroup, NoticeKind, NoticeMember};
@@ -11,7 +12,6 @@ use crate::paging::{CauseKind, StoredGroup};
 use crate::recovery::EndFacts;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// How many new members a notification names, besides the list of all members.
 const NEWS_NAMED: usize = 5;
@@ -49,11 +49,11 @@ impl<'a> Comparison<'a> {
     }
 
     /// The failing members that are in no alert of the channel.
-    fn context(&self, alert: &Alert<'a>, members: &[&Incident]) -> BTreeSet<Uuid> {
+    fn context(&self, alert: &Alert<'a>, members: &[&Incident]) -> BTreeSet<IncidentId> {
         let is_own =
             |row: &&HeldMember| row.key.channel_id == alert.key.channel_id && !row.is_ended;
         let held = self.snapshot.held.iter().filter(is_own).map(|row| row.incident_id);
-        let own: BTreeSet<Uuid> =
+        let own: BTreeSet<IncidentId> =
             held.chain(alert.members.iter().map(|it| it.incident.id)).collect();
         let failing = members.iter().filter(|it| it.resolved_at.is_none());
         let named = failing.filter(|it| alert.group.is_some_and(|group| !is_listed(group, it)));
@@ -146,7 +146,7 @@ fn words(
 fn describe(
     group: &StoredGroup,
     mut all: Vec<&Incident>,
-    (news, context): (&BTreeSet<Uuid>, &BTreeSet<Uuid>),
+    (news, context): (&BTreeSet<IncidentId>, &BTreeSet<IncidentId>),
     is_end: bool,
 ) -> NoticeGroup {
     let (title, summary) = words(group, &all, is_open);
@@ -182,7 +182,7 @@ fn describe(
     }
 }
 
-fn detail(incident: &Incident, context: &BTreeSet<Uuid>) -> NoticeMember {
+fn detail(incident: &Incident, context: &BTreeSet<IncidentId>) -> NoticeMember {
     NoticeMember {
         name: incident.subject_name.clone(),
         seen: incident.seen(),

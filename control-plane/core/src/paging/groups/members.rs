@@ -2,12 +2,12 @@
 
 use super::{Planner, events};
 use crate::correlation::Verdict;
+use crate::ids::IncidentId;
 use crate::notification::NoticeKind;
 use crate::paging::cause::{self, Cause, CauseKind};
 use crate::paging::stage::Stage;
 use crate::paging::{Candidate, Form, GroupRef, Join};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 impl Planner<'_> {
     pub(super) fn form(&mut self, cause: &Cause, members: &[usize], quiet: bool) {
@@ -99,7 +99,7 @@ impl Planner<'_> {
     }
 
     /// Incidents without a group that wait because one of `members` is down, also through others.
-    fn suppressed_by(&self, members: &[usize]) -> Vec<Uuid> {
+    fn suppressed_by(&self, members: &[usize]) -> Vec<IncidentId> {
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (position, stage) in self.stages.iter().enumerate() {
             let candidate = &self.input.candidates[position];

@@ -8,23 +8,24 @@ use super::stage::{QUORUM_ENDED, Stage, stage};
 use super::{
     Candidate, Fold, Group, GroupRef, Input, Plan, Send, SuppressedIntents, SuppressionReason,
 };
+use crate::ids::GroupId;
 use crate::notification::NoticeKind;
+use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 pub(super) struct Planner<'a> {
     input: &'a Input,
-    now: i64,
+    now: Timestamp,
     graph: Graph<'a>,
     stages: Vec<Stage<'a>>,
-    groups: BTreeMap<Uuid, &'a Group>,
+    groups: BTreeMap<GroupId, &'a Group>,
     /// Groups that the plan gives a member that still fails.
-    grown: BTreeSet<Uuid>,
+    grown: BTreeSet<GroupId>,
     plan: Plan,
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(input: &'a Input, now: i64) -> Self {
+    pub(super) fn new(input: &'a Input, now: Timestamp) -> Self {
         let graph = Graph::new(&input.candidates);
         let stages = input.candidates.iter().map(|one| stage(one, &graph, now)).collect();
         let groups = input.groups.iter().map(|group| (group.id, group)).collect();
@@ -83,7 +84,7 @@ impl<'a> Planner<'a> {
     fn suppress(
         &mut self,
         candidate: &Candidate,
-        until: i64,
+        until: Timestamp,
         (reason, why): (SuppressionReason, String),
     ) {
         let due = candidate.waiting.iter().filter(|waiting| waiting.due_at <= self.now);
@@ -126,7 +127,7 @@ impl<'a> Planner<'a> {
     fn close(&mut self) {
         let candidates = self.input.candidates.iter().zip(&self.stages);
         let waiting = candidates.filter(|(one, stage)| one.resolved && **stage == Stage::Rests);
-        let mut lasting: BTreeSet<Uuid> = waiting.filter_map(|(one, _)| one.group).collect();
+        let mut lasting: BTreeSet<GroupId> = waiting.filter_map(|(one, _)| one.group).collect();
         lasting.extend(&self.grown);
         let groups = self.input.groups.iter();
         let over = groups.filter(|group| group.unresolved == 0 && !lasting.contains(&group.id));
