@@ -3,6 +3,8 @@
 //! What is stored, or compared between processes, uses the database's time
 //! (`Tx::now`). This clock is for waiting, measuring and creating ids.
 
+use hyperverge_control_core::ids::Id;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use rand::rngs::StdRng;
 use std::time::{Instant, SystemTime};
 use uuid::Uuid;
@@ -15,15 +17,15 @@ pub fn monotonic() -> Instant {
 
 /// A new UUIDv7.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
-pub fn new_id() -> Uuid {
-    Uuid::now_v7()
+pub fn new_id<I: Id>() -> I {
+    I::from_uuid(Uuid::now_v7())
 }
 
 /// Wall-clock time, ms since the Unix epoch. Use it only for times that other systems read, such as
 /// in tokens, certificates and mails.
-pub fn wall_ms() -> i64 {
+pub fn wall_ms() -> Timestamp {
     let since = wall().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+    Timestamp::UNIX_EPOCH + TimeDelta::from_std(since)
 }
 
 /// The same in full precision, for spans.

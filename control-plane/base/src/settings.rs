@@ -36,6 +36,7 @@ pub use secret::Secret;
 pub use secrets::SecretsSettings;
 
 use hyperverge_control_core::status_page::StatusPage;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -307,8 +308,8 @@ impl Default for RetentionSettings {
 
 impl CorrelatorSettings {
     /// `group_wait` in ms.
-    pub fn group_wait_ms(&self) -> i64 {
-        i64::try_from(self.group_wait.as_millis()).unwrap_or(i64::MAX)
+    pub fn group_wait_ms(&self) -> TimeDelta {
+        TimeDelta::from_std(self.group_wait.0)
     }
 }
 

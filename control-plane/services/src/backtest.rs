@@ -4,9 +4,10 @@
 
 use crate::limits::{BACKTEST_INCIDENTS, BACKTEST_MISSED, BACKTEST_RESULTS};
 use hyperverge_control_core::backtest::{Outage, Question, Report, report};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::history::{self, Depth, Span};
 use hyperverge_control_store::{StoreError, Tx};
-use uuid::Uuid;
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
@@ -22,8 +23,8 @@ pub enum BacktestError {
 /// Answers `question` about a monitor of the organisation.
 pub async fn backtest(
     mut tx: Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     question: Question,
 ) -> Result<Report, BacktestError> {
     let from = question.from.saturating_sub(run_up(&question));
@@ -42,6 +43,6 @@ pub async fn backtest(
 }
 
 /// How long before the requested time results still influence its state, ms.
-fn run_up(question: &Question) -> i64 {
+fn run_up(question: &Question) -> TimeDelta {
     history::run_up(&question.proposed).max(history::run_up(&question.present))
 }

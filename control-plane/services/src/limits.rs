@@ -11,6 +11,7 @@ pub use reports::*;
 pub use spans::*;
 pub use subscribers::*;
 
+use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// How long a verified password is cached, for programs that send it with every request.
@@ -32,7 +33,7 @@ pub const THROTTLE_ENTRIES: usize = 10_000;
 /// How long a process owns a delivery without renewing its claim. After a crash, the message waits so long.
 pub const DELIVERY_LEASE: Duration = Duration::from_secs(5);
 /// The shortest time between two extensions of other processes' leases, so that a slow database lets them end too.
-pub const LEASE_EXTENSIONS_APART_MS: i64 = 60_000;
+pub const LEASE_EXTENSIONS_APART_MS: TimeDelta = TimeDelta::from_mins(1);
 /// The timeout of one delivery attempt.
 pub const DELIVERY_ATTEMPT: Duration = Duration::from_secs(30);
 /// The timeout of an attempt by mail. Each step has its own timeout too.
@@ -111,4 +112,4 @@ pub const SECRET_READS: usize = 16;
 pub const SECRET_FILE_BYTES: u64 = 1024 * 1024;
 
 /// How long an agent has for a signed order, and how long a person waits.
-pub const TRACE_ORDER_MS: i64 = 8_000;
+pub const TRACE_ORDER_MS: TimeDelta = TimeDelta::from_secs(8);

@@ -10,19 +10,19 @@ use crate::status::PageCache;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_store::Store;
 use hyperverge_control_store::status_subscribers::Queue;
 use hyperverge_trust::Roots;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::{Notify, Semaphore, watch};
-use uuid::Uuid;
 
 /// The shared services of a process.
 #[derive(Debug)]
 pub struct Shared {
     /// Identifies this run of the process, as the holder of its leases.
-    pub run: Uuid,
+    pub run: ProcessId,
     /// The file of this program, for child processes. It stays valid after an upgrade has replaced the file.
     pub program: PathBuf,
     pub store: Store,

@@ -15,7 +15,9 @@ use super::tokens::{self, EnrollmentToken};
 use super::users::{self, User};
 use super::{StoreError, Tx, api_tokens, login_sessions};
 use crate::params;
+use hyperverge_control_core::ids::{ApiTokenId, SessionId};
 use hyperverge_control_core::people::Role;
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// What a person issued, by themselves or with one of their API tokens, and what still works.
@@ -28,12 +30,13 @@ pub struct Issued {
 /// Finds the open invitations and enrolment tokens of a person.
 pub async fn issued(tx: &mut Tx, user: &User) -> Result<Issued, StoreError> {
     let now = tx.now().await?;
-    let mut makers = api_tokens::ids_of(tx, user.organisation, user.id).await?;
-    makers.insert(user.id);
+    let token_ids = api_tokens::ids_of(tx, user.organisation, user.id).await?;
+    let mut makers: BTreeSet<Uuid> = token_ids.into_iter().map(ApiTokenId::as_uuid).collect();
+    makers.insert(user.id.as_uuid());
     let mut invitations = links::invitations(tx, user.organisation, now).await?;
-    invitations.retain(|link| makers.contains(&link.created_by));
+    invitations.retain(|link| makers.contains(&link.created_by.as_uuid()));
     let mut enrollment_tokens = tokens::open(tx, user.organisation, now).await?;
-    enrollment_tokens.retain(|token| makers.contains(&token.created_by));
+    enrollment_tokens.retain(|token| makers.contains(&token.created_by.as_uuid()));
     Ok(Issued { invitations, enrollment_tokens })
 }
 
@@ -48,7 +51,7 @@ pub async fn change_password(
     tx: &mut Tx,
     user: &User,
     password_hash: &str,
-    kept: Option<Uuid>,
+    kept: Option<SessionId>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET password_hash = $3 WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![user.organisation, user.id, password_hash]).await?;
@@ -56,7 +59,11 @@ pub async fn change_password(
 }
 
 /// Ends the sessions of a person except `kept`, and their reset links.
-pub async fn end_sessions(tx: &mut Tx, user: &User, kept: Option<Uuid>) -> Result<(), StoreError> {
+pub async fn end_sessions(
+    tx: &mut Tx,
+    user: &User,
+    kept: Option<SessionId>,
+) -> Result<(), StoreError> {
     let now = tx.now().await?;
     login_sessions::end_others(tx, user.organisation, user.id, kept.unwrap_or_default(), now)
         .await?;

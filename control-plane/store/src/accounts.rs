@@ -3,7 +3,8 @@
 use super::users::{self, User};
 use super::{Row, StoreError, Tx};
 use crate::params;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{OrganisationId, UserId};
+use hyperverge_control_core::time::Timestamp;
 
 /// A person, with the state of their account.
 #[derive(Debug, Clone)]
@@ -16,9 +17,9 @@ pub struct Account {
     pub has_second_factor: bool,
     pub is_suspended: bool,
     /// Only accounts from format 2 have it, until they are linked to the provider.
-    pub link_until: Option<i64>,
+    pub link_until: Option<Timestamp>,
     /// When the person last used a session.
-    pub seen_at: Option<i64>,
+    pub seen_at: Option<Timestamp>,
 }
 
 impl Account {
@@ -43,7 +44,7 @@ macro_rules! select {
 }
 
 /// The accounts of an organisation, by address.
-pub async fn all(tx: &mut Tx, organisation: Uuid) -> Result<Vec<Account>, StoreError> {
+pub async fn all(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 ORDER BY u.email");
     tx.fetch_all(SQL, params![organisation]).await?.iter().map(read).collect()
 }
@@ -51,7 +52,7 @@ pub async fn all(tx: &mut Tx, organisation: Uuid) -> Result<Vec<Account>, StoreE
 /// The account of a person.
 pub async fn get(
     tx: &mut Tx,
-    (organisation, user): (Uuid, Uuid),
+    (organisation, user): (OrganisationId, UserId),
 ) -> Result<Option<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 AND u.id = $2");
     tx.fetch_optional(SQL, params![organisation, user]).await?.as_ref().map(read).transpose()
@@ -64,7 +65,7 @@ pub async fn by_email(tx: &mut Tx, email: &str) -> Result<Option<Account>, Store
 }
 
 /// How many accounts an organisation has.
-pub async fn count(tx: &mut Tx, organisation: Uuid) -> Result<usize, StoreError> {
+pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<usize, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS n FROM users WHERE organisation_id = $1";
     let row = tx.fetch_optional(SQL, params![organisation]).await?;
     let count: i64 = row.map_or(Ok(0), |row| row.get("n"))?;
@@ -84,7 +85,7 @@ pub async fn change_email(tx: &mut Tx, user: &User, email: &str) -> Result<(), S
 }
 
 fn read(row: &Row) -> Result<Account, StoreError> {
-    let is_set = |column| row.get::<Option<i64>>(column).map(|value| value.is_some());
+    let is_set = |column| row.get::<Option<Timestamp>>(column).map(|value| value.is_some());
     Ok(Account {
         user: users::read(row)?,
         has_password: row.get::<Option<String>>("password_hash")?.is_some(),

@@ -2,31 +2,32 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// How often the use of a token is stored, ms. A write with each request would cost more than the
 /// request.
-const NOTED_MS: i64 = 60_000;
+const NOTED_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// A token without its secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApiToken {
-    pub id: Uuid,
+    pub id: ApiTokenId,
     pub name: String,
     pub role: Role,
     /// The first characters of the token.
     pub prefix: String,
     /// A person, or another token.
-    pub created_by: Uuid,
+    pub created_by: UserId,
     /// The person whose role limits the token.
-    pub person_id: Uuid,
+    pub person_id: UserId,
     /// Their role. `None` if they are suspended or gone.
     pub person_role: Option<Role>,
-    pub created_at: i64,
-    pub expires_at: Option<i64>,
-    pub used_at: Option<i64>,
+    pub created_at: Timestamp,
+    pub expires_at: Option<Timestamp>,
+    pub used_at: Option<Timestamp>,
 }
 
 impl ApiToken {
@@ -52,7 +53,7 @@ macro_rules! select {
 /// Stores a new token.
 pub async fn insert(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     token: &ApiToken,
     token_hash: Vec<u8>,
 ) -> Result<(), StoreError> {
@@ -80,26 +81,31 @@ pub async fn insert(
 pub async fn by_hash(
     tx: &mut Tx,
     token_hash: Vec<u8>,
-    now: i64,
-) -> Result<Option<(Uuid, ApiToken)>, StoreError> {
+    now: Timestamp,
+) -> Result<Option<(OrganisationId, ApiToken)>, StoreError> {
     const SQL: &str = select!("t.token_hash = $1 AND (t.expires_at IS NULL OR t.expires_at > $2)");
     let row = tx.fetch_optional(SQL, params![token_hash, now]).await?;
     row.map(|row| Ok((row.get("organisation_id")?, read(&row)?))).transpose()
 }
 
 /// Whether the last stored use is old enough to store a new one.
-pub fn is_news(token: &ApiToken, now: i64) -> bool {
+pub fn is_news(token: &ApiToken, now: Timestamp) -> bool {
     token.used_at.is_none_or(|at| now - at > NOTED_MS)
 }
 
 /// Stores that the token is used.
-pub async fn used(tx: &mut Tx, organisation: Uuid, id: Uuid, now: i64) -> Result<(), StoreError> {
+pub async fn used(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: ApiTokenId,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE api_tokens SET used_at = $3 WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, id, now]).await.map(drop)
 }
 
 /// Every token that is not revoked, the newest first.
-pub async fn all(tx: &mut Tx, organisation: Uuid) -> Result<Vec<ApiToken>, StoreError> {
+pub async fn all(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 ORDER BY t.id DESC");
     tx.fetch_all(SQL, params![organisation]).await?.iter().map(read).collect()
 }
@@ -107,8 +113,8 @@ pub async fn all(tx: &mut Tx, organisation: Uuid) -> Result<Vec<ApiToken>, Store
 /// A token that is not revoked.
 pub async fn get(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: ApiTokenId,
 ) -> Result<Option<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 AND t.id = $2");
     tx.fetch_optional(SQL, params![organisation, id]).await?.as_ref().map(read).transpose()
@@ -117,9 +123,9 @@ pub async fn get(
 /// The ids of a person's tokens, with revoked ones.
 pub async fn ids_of(
     tx: &mut Tx,
-    organisation: Uuid,
-    person: Uuid,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    organisation: OrganisationId,
+    person: UserId,
+) -> Result<BTreeSet<ApiTokenId>, StoreError> {
     const SQL: &str = "SELECT id FROM api_tokens
         WHERE organisation_id = $1 AND person_id = $2";
     tx.fetch_all(SQL, params![organisation, person])
@@ -132,9 +138,9 @@ pub async fn ids_of(
 /// Gives a token to another person, with `role`. What it has issued stays with its earlier person.
 pub async fn hand_over(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     token: &ApiToken,
-    person: Uuid,
+    person: UserId,
     role: Role,
 ) -> Result<(), StoreError> {
     const ISSUED: [&str; 2] = [
@@ -153,9 +159,9 @@ pub async fn hand_over(
 /// Revokes a token. Returns its name, if there was one.
 pub async fn revoke(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    id: ApiTokenId,
+    now: Timestamp,
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str = "UPDATE api_tokens SET revoked_at = $3
         WHERE organisation_id = $1 AND id = $2 AND revoked_at IS NULL RETURNING name";
@@ -168,9 +174,9 @@ pub async fn revoke(
 /// Revokes every token of this person, because they may have kept a copy.
 pub async fn revoke_of(
     tx: &mut Tx,
-    organisation: Uuid,
-    person: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    person: UserId,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE api_tokens SET revoked_at = $3
         WHERE organisation_id = $1 AND person_id = $2 AND revoked_at IS NULL";

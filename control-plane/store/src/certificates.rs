@@ -3,30 +3,31 @@
 use super::history::outcome;
 use super::{Row, StoreError, Tx};
 use crate::params;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::certificate::{Certificate, WATCHED_MS, Warned};
 use hyperverge_control_core::results::NewResult;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::Details;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// An organisation and one of its monitors.
-pub type MonitorKey = (Uuid, Uuid);
+pub type MonitorKey = (OrganisationId, MonitorId);
 /// By region, as `certificate::Input::seen` has it.
 pub type SeenCertificates = BTreeMap<String, Option<Certificate>>;
 
 /// Begins to watch the monitors of those `results` whose certificate expires soon.
 pub async fn watch(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     results: &[NewResult],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
-    let soon = (now + WATCHED_MS) / 1_000;
+    let soon = (now + WATCHED_MS).as_secs();
     let expiring =
         results.iter().filter(|row| row.certificate_expires_s.is_some_and(|at| at <= soon));
-    let ids: BTreeSet<Uuid> = expiring.map(|row| row.monitor_id).collect();
+    let ids: BTreeSet<MonitorId> = expiring.map(|row| row.monitor_id).collect();
     if ids.is_empty() {
         return Ok(());
     }
@@ -51,9 +52,9 @@ pub async fn watched(
 /// The warnings that these monitors have had.
 pub async fn warned(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, Warned>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Warned>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM expiring_certificates
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let read = |row: &Row| {
@@ -81,9 +82,9 @@ pub async fn set_warned(
 /// What the three newest checks of each region saw. Servers behind one name may differ.
 pub async fn seen(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, SeenCertificates>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, SeenCertificates>, StoreError> {
     let sql = crate::among!(tx, "SELECT s.monitor_id, g.name AS region, c.outcome,
             c.certificate_expires_s, c.details
         FROM assignments a
@@ -94,7 +95,7 @@ pub async fn seen(
                 AND c.due_us >= COALESCE((SELECT n.due_us FROM checks n WHERE n.series = s.id
                     ORDER BY n.due_us DESC LIMIT 1 OFFSET 2), 0)
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");
-    let mut found: BTreeMap<Uuid, SeenCertificates> = BTreeMap::new();
+    let mut found: BTreeMap<MonitorId, SeenCertificates> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         let certificate = certificate(row)?;
         if certificate.is_some()
@@ -113,5 +114,6 @@ fn certificate(row: &Row) -> Result<Option<Certificate>, StoreError> {
     let details = row.get::<Option<Vec<u8>>>("details")?;
     let tls = details.and_then(|bytes| Details::decode(bytes.as_slice()).ok()?.tls);
     let lifetime_ms = tls.map(|tls| tls.lifetime_s.saturating_mul(1_000)).filter(|ms| *ms > 0);
-    Ok(Some(Certificate { expires_at: expires_s.saturating_mul(1_000), lifetime_ms }))
+    let expires_at = Timestamp::from_millis(expires_s.saturating_mul(1_000));
+    Ok(Some(Certificate { expires_at, lifetime_ms: lifetime_ms.map(TimeDelta::from_millis) }))
 }

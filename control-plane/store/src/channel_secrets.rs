@@ -4,10 +4,10 @@
 use super::StoreError;
 use super::channels::Channel;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{ChannelConfig, redact_channel};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use uuid::Uuid;
 
 /// What is encrypted for a channel with named secrets. Another channel has only its configuration.
 #[derive(Serialize, Deserialize)]
@@ -19,8 +19,8 @@ struct WithValues<T> {
 /// Returns the configuration without secrets and, if it has any, the complete one encrypted.
 pub fn conceal(
     keys: &Keys,
-    organisation_id: Uuid,
-    channel_id: Uuid,
+    organisation_id: OrganisationId,
+    channel_id: ChannelId,
     config: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
     conceal_filled(keys, (organisation_id, channel_id), config, config)
@@ -29,7 +29,7 @@ pub fn conceal(
 /// Like [`conceal`]. `filled` is the configuration with the values of its named secrets.
 pub fn conceal_filled(
     keys: &Keys,
-    (organisation_id, channel_id): (Uuid, Uuid),
+    (organisation_id, channel_id): (OrganisationId, ChannelId),
     config: &ChannelConfig,
     filled: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
@@ -66,7 +66,7 @@ fn open(
 }
 
 /// The encryption binds a configuration to its channel.
-pub fn sealed_config_place(organisation_id: Uuid, channel_id: Uuid) -> String {
+pub fn sealed_config_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel-config/{organisation_id}/{channel_id}")
 }
 

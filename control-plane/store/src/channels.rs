@@ -2,18 +2,18 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::limits::ROUTE_CHANNELS;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
 use hyperverge_control_core::paging::{ChannelTarget, RecipientResolver};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
-use std::time::Duration;
-use uuid::Uuid;
 
 /// A stored channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Channel {
-    pub organisation_id: Uuid,
-    pub id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub id: ChannelId,
     pub name: String,
     /// The configuration with a marker in place of each secret.
     pub config: ChannelConfig,
@@ -33,10 +33,10 @@ pub struct Channel {
     /// Why the channel is disabled, if it is. Its notifications become dead letters.
     pub disabled: Option<String>,
     /// When the receiver last stopped accepting notifications, ms; `None` if it accepts them.
-    pub failing_since: Option<i64>,
+    pub failing_since: Option<Timestamp>,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
-    pub created_at: i64,
+    pub created_at: Timestamp,
 }
 
 /// The Ed25519 keys of a channel that signs. A channel of an older version gets them with its next
@@ -50,7 +50,7 @@ pub struct Signing {
     /// All keys before the last rotation, encrypted.
     pub sealed_previous: Option<Vec<u8>>,
     /// The earlier keys also sign until this time, ms.
-    pub previous_until: Option<i64>,
+    pub previous_until: Option<Timestamp>,
 }
 
 /// The reason of a channel that a person disabled.
@@ -63,8 +63,8 @@ impl Channel {
     }
 
     /// [`Self::remind_every`] in ms.
-    pub fn remind_every_ms(&self) -> Option<i64> {
-        self.remind_every.map(|every| i64::try_from(every.as_millis()).unwrap_or(i64::MAX))
+    pub fn remind_every_ms(&self) -> Option<TimeDelta> {
+        self.remind_every.map(|every| TimeDelta::from_std(every.0))
     }
 
     /// The kind of the channel.
@@ -77,7 +77,7 @@ impl Channel {
 /// included, so that missed notifications show as dead letters.
 pub async fn by_names(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     names: &[String],
 ) -> Result<Vec<Channel>, StoreError> {
     let mut channels = Vec::new();
@@ -90,7 +90,7 @@ pub async fn by_names(
 /// The channel with this name.
 pub async fn by_name(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     name: &str,
 ) -> Result<Option<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND name = $2";
@@ -99,14 +99,17 @@ pub async fn by_name(
 }
 
 /// Every channel of the organisation, by name.
-pub async fn all(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Channel>, StoreError> {
+pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 ORDER BY name LIMIT $2";
     let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::CHANNELS]).await?;
     rows.iter().map(read).collect()
 }
 
 /// The channels for monitors that name none, by name.
-pub async fn defaults(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Channel>, StoreError> {
+pub async fn defaults(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str =
         "SELECT * FROM channels WHERE organisation_id = $1 AND is_default ORDER BY name LIMIT 100";
     let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
@@ -116,8 +119,8 @@ pub async fn defaults(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Channel>
 /// The channel with this id.
 pub async fn get(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: ChannelId,
 ) -> Result<Option<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
@@ -127,8 +130,8 @@ pub async fn get(
 /// The channel with this id, locked until the commit.
 pub async fn lock(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: ChannelId,
 ) -> Result<Option<Channel>, StoreError> {
     const PLAIN: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
     const LOCKING: &str =
@@ -143,7 +146,7 @@ pub async fn lock(
 /// nothing may name more.
 pub async fn lock_names(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     names: &[String],
 ) -> Result<Vec<usize>, StoreError> {
     const PLAIN: &str = "SELECT id FROM channels WHERE organisation_id = $1 AND name = $2";
@@ -167,19 +170,19 @@ pub async fn lock_names(
 /// A page of channels in the order of their creation, after the id `after`.
 pub async fn list(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    after: Option<Uuid>,
+    organisation_id: OrganisationId,
+    after: Option<ChannelId>,
     limit: i64,
 ) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id > $2
         ORDER BY id LIMIT $3";
-    let after = after.unwrap_or(Uuid::nil());
+    let after = after.unwrap_or(ChannelId::nil());
     let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
     rows.iter().map(read).collect()
 }
 
 /// How many channels the organisation has.
-pub async fn count(tx: &mut Tx, organisation_id: Uuid) -> Result<i64, StoreError> {
+pub async fn count(tx: &mut Tx, organisation_id: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS channels FROM channels WHERE organisation_id = $1";
     match tx.fetch_optional(SQL, params![organisation_id]).await? {
         Some(row) => row.get("channels"),
@@ -219,7 +222,11 @@ pub async fn update(tx: &mut Tx, channel: &Channel, was: i64) -> Result<bool, St
 }
 
 /// Deletes a channel. Returns whether it existed.
-pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<bool, StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    id: ChannelId,
+) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM channels WHERE organisation_id = $1 AND id = $2";
     super::alerts::marks::all(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
@@ -228,8 +235,8 @@ pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<bool
 /// The channels and routes, at `now`.
 pub async fn recipients(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
 ) -> Result<RecipientResolver, StoreError> {
     let channels = all(tx, organisation_id).await?.into_iter().map(|one| {
         let info = one.kind().info();
@@ -250,8 +257,8 @@ pub async fn recipients(
 /// Disables a channel because its receiver is gone.
 pub async fn disable(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: ChannelId,
     reason: &str,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE channels SET state = 'disabled', state_reason = $3,
@@ -265,9 +272,9 @@ pub async fn disable(
 /// kept.
 pub async fn note_health(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    failing_since: Option<i64>,
+    organisation_id: OrganisationId,
+    id: ChannelId,
+    failing_since: Option<Timestamp>,
 ) -> Result<(), StoreError> {
     const FAILING: &str = "UPDATE channels SET failing_since = $3
         WHERE organisation_id = $1 AND id = $2 AND failing_since IS NULL";
@@ -310,13 +317,13 @@ fn written(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
 pub(super) fn read(row: &Row) -> Result<Channel, StoreError> {
     let state: String = row.get("state")?;
     let reason: Option<String> = row.get("state_reason")?;
-    let remind_every: Option<i64> = row.get("remind_every")?;
+    let remind_every: Option<TimeDelta> = row.get("remind_every")?;
     Ok(from_row!(row => Channel {
         get: organisation_id, id, name, sealed_config, sealed_secret, is_default, failing_since,
             time_zone, revision, created_at;
         .. config: read_config(row)?,
         templates: read_templates(row)?,
-        remind_every: remind_every.map(|ms| Span(Duration::from_millis(ms.unsigned_abs()))),
+        remind_every: remind_every.map(|ms| Span(ms.abs().to_std())),
         signing: from_row!(row => Signing {
             get: sealed_signer, public_key, sealed_previous, previous_until;
         }),

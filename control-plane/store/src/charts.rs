@@ -3,13 +3,14 @@
 use super::results::{self, Direction, NewResult, old};
 use super::series::{self, Series};
 use super::{StoreError, Tx, segments};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::duration_us;
 use hyperverge_control_core::series::{Chart, ChartPoint, DAY_US, QUARTERS, Step, Summary, day_of};
+use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// Charts with steps of at least this length use summaries, µs.
-pub const SUMMARISED_FROM_US: i64 = DAY_US / QUARTERS as i64;
+pub const SUMMARISED_FROM_US: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS as i64);
 /// How many results of an older version, which are not yet converted, one chart reads.
 const OLD_RESULTS: usize = 50_000;
 
@@ -18,8 +19,8 @@ const OLD_RESULTS: usize = 50_000;
 pub async fn chart(
     tx: &mut Tx,
     series: &Series,
-    from_us: i64,
-    step_us: i64,
+    from_us: TimestampMicros,
+    step_us: Micros,
     points: usize,
 ) -> Result<Chart, StoreError> {
     let mut chart = Chart::new(from_us, step_us, points);
@@ -37,15 +38,16 @@ pub async fn chart(
 pub async fn totals(
     tx: &mut Tx,
     series: &Series,
-    range: &Range<i64>,
-    now: i64,
+    range: &Range<Timestamp>,
+    now: Timestamp,
 ) -> Result<ChartPoint, StoreError> {
-    const QUARTER: i64 = SUMMARISED_FROM_US;
-    let floor = |us: i64| us.div_euclid(QUARTER) * QUARTER;
-    let from = range.start.max(0) * 1_000;
+    const QUARTER: Micros = SUMMARISED_FROM_US;
+    let floor = |us: TimestampMicros| us.floor(QUARTER);
+    let from = range.start.max(Timestamp::UNIX_EPOCH).to_micros();
     // Nothing is stored after now, so the present quarter counts as a whole.
-    let until = if range.end < now { range.end * 1_000 } else { floor(now * 1_000) + QUARTER };
-    let first = floor(from + QUARTER - 1).min(until);
+    let until =
+        if range.end < now { range.end.to_micros() } else { floor(now.to_micros()) + QUARTER };
+    let first = floor(from + QUARTER - Micros::MICROSECOND).min(until);
     let last = floor(until).max(first);
     let mut chart = Chart::new(from, until - from, 1);
     add_segments(tx, series, &mut chart, &(from..first)).await?;
@@ -59,9 +61,9 @@ pub async fn totals(
 /// How many scheduled checks of a monitor succeeded or failed within `range`, and how many failed.
 pub async fn counts(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
-    range: &Range<i64>,
-    now: i64,
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
+    range: &Range<Timestamp>,
+    now: Timestamp,
 ) -> Result<(u64, u64), StoreError> {
     let (mut all, mut failed) = (0, 0);
     for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
@@ -74,18 +76,18 @@ pub async fn counts(
 /// The median durations of a monitor in each half hour of the last 24 hours, µs.
 #[derive(Debug, Default)]
 pub struct LastDay {
-    pub all_regions: Vec<Option<i64>>,
-    pub each_region: Vec<Vec<Option<i64>>>,
+    pub all_regions: Vec<Option<Micros>>,
+    pub each_region: Vec<Vec<Option<Micros>>>,
 }
 
 pub async fn last_day(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    now: Timestamp,
 ) -> Result<LastDay, StoreError> {
-    const HALF_HOUR_US: i64 = DAY_US / 48;
-    let until_us = (now * 1_000).div_euclid(HALF_HOUR_US) * HALF_HOUR_US + HALF_HOUR_US;
+    const HALF_HOUR_US: Micros = Micros::from_secs(30 * 60);
+    let until_us = now.to_micros().floor(HALF_HOUR_US) + HALF_HOUR_US;
     let from_us = until_us - DAY_US;
     let empty = || Chart::new(from_us, HALF_HOUR_US, 48);
     let medians = |chart: Chart| chart.points().into_iter().map(|point| point.p50).collect();
@@ -99,7 +101,9 @@ pub async fn last_day(
                 own.add_half_hours(Summary::begins_us(day, place), quarter);
             }
         }
-        for row in &results::timings(tx, series.id, &(from_us..=until_us - 1)).await? {
+        for row in
+            &results::timings(tx, series.id, &(from_us..=until_us - Micros::MICROSECOND)).await?
+        {
             add_result(&mut all, row);
             add_result(&mut own, row);
         }
@@ -112,9 +116,9 @@ async fn add_summaries(
     tx: &mut Tx,
     series: &Series,
     chart: &mut Chart,
-    range: &Range<i64>,
+    range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
-    let days = day_of(range.start)..=day_of(range.end - 1);
+    let days = day_of(range.start)..=day_of(range.end - Micros::MICROSECOND);
     for (day, summary) in segments::summaries(tx, series.id, days).await? {
         for (place, quarter) in summary.quarters.iter().enumerate() {
             let begins_us = Summary::begins_us(day, place);
@@ -130,12 +134,15 @@ async fn add_segments(
     tx: &mut Tx,
     series: &Series,
     chart: &mut Chart,
-    range: &Range<i64>,
+    range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
     if range.is_empty() {
         return Ok(());
     }
-    for day in segments::span(tx, series.id, day_of(range.start)..=day_of(range.end - 1)).await? {
+    for day in
+        segments::span(tx, series.id, day_of(range.start)..=day_of(range.end - Micros::MICROSECOND))
+            .await?
+    {
         let within = day.checks().iter().filter(|check| range.contains(&check.due_us));
         for check in within.filter(|check| check.burst_index == 0) {
             chart.add_check(check.due_us, day.outcome(check), check.duration(), check.phases);
@@ -149,9 +156,10 @@ async fn add_rows(
     tx: &mut Tx,
     series: &Series,
     chart: &mut Chart,
-    range: &Range<i64>,
+    range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
-    let rows = results::timings(tx, series.id, &(range.start..=range.end - 1)).await?;
+    let rows =
+        results::timings(tx, series.id, &(range.start..=range.end - Micros::MICROSECOND)).await?;
     rows.iter().for_each(|row| add_result(chart, row));
     Ok(())
 }
@@ -160,9 +168,9 @@ async fn add_old(
     tx: &mut Tx,
     series: &Series,
     chart: &mut Chart,
-    range: &Range<i64>,
+    range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
-    let range = range.start..=range.end - 1;
+    let range = range.start..=range.end - Micros::MICROSECOND;
     let checks = old::old(tx, series, &range, Direction::NewestFirst, OLD_RESULTS).await?;
     checks.iter().filter(|it| it.row.burst_index == 0).for_each(|it| add_result(chart, &it.row));
     Ok(())

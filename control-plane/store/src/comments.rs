@@ -4,26 +4,27 @@
 
 use super::{Row, StoreError, Tx, incidents};
 use crate::{from_row, params};
-use uuid::Uuid;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
+use hyperverge_control_core::time::Timestamp;
 
 /// A comment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Comment {
     /// The number of its event in the timeline.
     pub number: i64,
-    pub author_id: Uuid,
+    pub author_id: UserId,
     pub text: String,
-    pub created_at: i64,
+    pub created_at: Timestamp,
 }
 
 /// Stores a comment and its event; `None` if there is no such incident.
 pub async fn insert(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
-    author_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
+    author_id: UserId,
     text: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Option<Comment>, StoreError> {
     const NUMBER: &str = "UPDATE incidents SET last_event = last_event + 1
         WHERE organisation_id = $1 AND id = $2 RETURNING last_event";
@@ -43,8 +44,8 @@ pub async fn insert(
 /// A page of an incident's comments in order, after the event `after`.
 pub async fn page(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
     after: i64,
     limit: i64,
 ) -> Result<Vec<Comment>, StoreError> {
@@ -57,8 +58,8 @@ pub async fn page(
 /// How many comments an incident has.
 pub async fn count(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS comments FROM incident_comments
         WHERE organisation_id = $1 AND incident_id = $2";

@@ -9,16 +9,17 @@ use super::series::{self, Series};
 use super::{StoreError, Tx};
 use crate::history::DATED_FROM_US;
 use crate::params;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::series::{DAY_US, StoredCheck, day_of};
+use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Packed checks of a series that are not yet written.
 #[derive(Debug)]
 pub struct PackedChecks {
     series: i64,
     /// When the first and the last of them were due, µs.
-    range: Option<(i64, i64)>,
+    range: Option<(TimestampMicros, TimestampMicros)>,
     /// How many there are.
     pub checks: usize,
     /// Whether more checks are old enough.
@@ -27,7 +28,7 @@ pub struct PackedChecks {
 }
 
 /// Series that were last compacted before `before`, the longest ago first.
-pub async fn due(tx: &mut Tx, before: i64, most: i64) -> Result<Vec<Series>, StoreError> {
+pub async fn due(tx: &mut Tx, before: Timestamp, most: i64) -> Result<Vec<Series>, StoreError> {
     const SQL: &str = "SELECT id, organisation_id, monitor_id, region_id FROM series
         WHERE compacted_at < $1 ORDER BY compacted_at LIMIT $2";
     let rows = tx.fetch_all(SQL, params![before, most]).await?;
@@ -49,14 +50,15 @@ pub async fn due(tx: &mut Tx, before: i64, most: i64) -> Result<Vec<Series>, Sto
 pub async fn pack(
     tx: &mut Tx,
     series: &Series,
-    before_us: i64,
+    before_us: TimestampMicros,
     most: usize,
 ) -> Result<PackedChecks, StoreError> {
     const NEWEST: &str = "SELECT due_us FROM checks WHERE series = $1 AND burst_index = 0
         ORDER BY due_us DESC LIMIT 1";
     let newest = tx.fetch_optional(NEWEST, params![series.id]).await?;
-    let newest: i64 = newest.map_or(Ok(0), |row| row.get("due_us"))?;
-    let range = DATED_FROM_US..=before_us.min(newest) - 1;
+    let newest: TimestampMicros =
+        newest.map_or(Ok(TimestampMicros::UNIX_EPOCH), |row| row.get("due_us"))?;
+    let range = DATED_FROM_US..=before_us.min(newest) - Micros::MICROSECOND;
     let mut checks = recent(tx, series, &range, Direction::OldestFirst, most).await?;
     let has_more = checks.len() >= most;
     if let Some(last) = checks.last().filter(|_| has_more).map(|last| last.row.due_us) {
@@ -96,7 +98,7 @@ async fn merged(
 
 /// Writes packed checks and deletes their rows. Returns [`StoreError::Conflict`] if a late check
 /// arrived meanwhile.
-pub async fn write(tx: &mut Tx, packed: PackedChecks, now: i64) -> Result<(), StoreError> {
+pub async fn write(tx: &mut Tx, packed: PackedChecks, now: Timestamp) -> Result<(), StoreError> {
     const DELETE: &str = "DELETE FROM checks
         WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index >= 0";
     const DONE: &str = "UPDATE series SET compacted_at = $2 WHERE id = $1";
@@ -119,8 +121,8 @@ pub async fn write(tx: &mut Tx, packed: PackedChecks, now: i64) -> Result<(), St
 pub async fn forget(
     tx: &mut Tx,
     series: &Series,
-    results_before: i64,
-    summaries_before: i64,
+    results_before: Timestamp,
+    summaries_before: Timestamp,
 ) -> Result<u64, StoreError> {
     const SEGMENTS: &str = "DELETE FROM segments WHERE series = $1 AND day < $2 RETURNING checks";
     const ROWS: &str = "DELETE FROM checks WHERE series = $1 AND due_us < $2
@@ -137,7 +139,7 @@ pub async fn forget(
             AND a.monitor_id = $3 AND a.region_id = $4)
         AND NOT EXISTS (SELECT 1 FROM checks c WHERE c.series = $1)
         AND NOT EXISTS (SELECT 1 FROM summaries s WHERE s.series = $1)";
-    let day = day_of(results_before * 1_000);
+    let day = day_of(results_before.to_micros());
     let rows = tx.fetch_all(SEGMENTS, params![series.id, day]).await?;
     let mut forgotten = 0;
     for row in &rows {
@@ -145,7 +147,7 @@ pub async fn forget(
     }
     let values = params![series.id, day * DAY_US, results_before];
     forgotten += tx.execute(ROWS, values).await?;
-    let day = day_of(summaries_before * 1_000);
+    let day = day_of(summaries_before.to_micros());
     tx.execute(SUMMARIES, params![series.id, day]).await?;
     let (organisation_id, monitor_id) = (series.organisation_id, series.monitor_id);
     tx.execute(VERDICTS, params![organisation_id, monitor_id, summaries_before]).await?;
@@ -160,7 +162,7 @@ pub async fn forget(
 #[derive(Debug)]
 pub struct PackedOld {
     /// Organisation, monitor and region.
-    pub place: [Uuid; 3],
+    pub place: (OrganisationId, MonitorId, RegionId),
     series: i64,
     last: (i64, i64),
     pub results: u64,
@@ -180,7 +182,7 @@ pub async fn pack_old(tx: &mut Tx, most: i64) -> Result<Option<PackedOld>, Store
         found.truncate(whole);
         last = slot(&found[whole - 1]);
     }
-    let [organisation_id, monitor_id, region_id] = place;
+    let (organisation_id, monitor_id, region_id) = place;
     let series = series::find(tx, organisation_id, monitor_id, region_id).await?;
     let results = found.len() as u64;
     let (undated, dated) = found.into_iter().partition(StoredCheck::is_undated);
@@ -190,7 +192,7 @@ pub async fn pack_old(tx: &mut Tx, most: i64) -> Result<Option<PackedOld>, Store
 
 /// Writes packed results and deletes them from the older version's table.
 pub async fn write_old(tx: &mut Tx, packed: PackedOld) -> Result<(), StoreError> {
-    let [organisation_id, monitor_id, region_id] = packed.place;
+    let (organisation_id, monitor_id, region_id) = packed.place;
     if old::remove(tx, packed.place, packed.last).await? != packed.results {
         return Err(StoreError::Conflict);
     }

@@ -6,19 +6,20 @@ use super::{StoreError, Tx, json_text};
 use crate::limits::COMPACTED_AFTER;
 use crate::params;
 use hyperverge_control_core::agreement::{CHECKS, Difference, Reading, reading};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
+use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_protocol::monitor::Aspect;
 use hyperverge_protocol::outcome::Details;
 use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Starts or stops comparing what a monitor's regions see.
 pub async fn expect(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
     is_wanted: bool,
 ) -> Result<(), StoreError> {
     const ADD: &str = "INSERT INTO comparisons (organisation_id, monitor_id, look_at)
@@ -31,10 +32,10 @@ pub async fn expect(
 /// Monitors to compare by `now`.
 pub async fn due(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
     limit: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT monitor_id FROM comparisons
         WHERE organisation_id = $1 AND look_at <= $2 ORDER BY look_at LIMIT $3";
     let rows = tx.fetch_all(SQL, params![organisation_id, now, limit]).await?;
@@ -44,9 +45,9 @@ pub async fn due(
 /// Known differences, by monitor.
 pub async fn differences(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, Difference>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Difference>, StoreError> {
     if monitor_ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -59,9 +60,9 @@ pub async fn differences(
 /// Stores when to compare a monitor next.
 pub async fn look_at(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    at: i64,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE comparisons SET look_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2";
@@ -71,8 +72,8 @@ pub async fn look_at(
 /// Stores the difference, or that there is none.
 pub async fn set(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     difference: Option<&Difference>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE comparisons SET difference = $3
@@ -89,7 +90,7 @@ pub struct Compared {
     /// Compare only every `step`-th slot.
     pub step: i64,
     /// Only checks due since then, ms.
-    pub since: i64,
+    pub since: Timestamp,
 }
 
 /// What the newest successful checks of a region saw, the oldest first.
@@ -97,15 +98,15 @@ pub async fn readings(
     tx: &mut Tx,
     series: &Series,
     compared: Compared,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<Reading>, StoreError> {
-    let range = compared.since.saturating_mul(1_000)..=i64::MAX;
+    let range = compared.since.to_micros()..=TimestampMicros::MAX;
     let step = usize::try_from(compared.step).unwrap_or(1);
     // Some checks may have failed, or are confirmation checks.
     let most = CHECKS.saturating_mul(step).saturating_add(CHECKS);
     let newest = recent(tx, series, &range, Direction::NewestFirst, most).await?;
     let mut readings = compared.readings(newest);
-    let hour = i64::try_from(COMPACTED_AFTER.as_millis()).unwrap_or(i64::MAX);
+    let hour = TimeDelta::from_std(COMPACTED_AFTER);
     if readings.len() < CHECKS && compared.since < now - hour {
         let all = span(tx, series, range, Direction::NewestFirst, most).await?;
         readings = compared.readings(all);
@@ -127,7 +128,7 @@ impl Compared {
         let mut readings: Vec<Reading> = rows
             .filter_map(|row| {
                 let details = wire::Details::decode(&row.details?[..]).unwrap_or_default();
-                reading(self.aspect, row.started_us / 1_000, &Details::from_wire(&details))
+                reading(self.aspect, row.started_us.to_millis(), &Details::from_wire(&details))
             })
             .collect();
         readings.sort_by_key(|reading| reading.at);

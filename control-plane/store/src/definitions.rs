@@ -1,15 +1,18 @@
 //! Tables of resources that are a name and a specification: objectives and report schedules.
 
-use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use super::{Column, Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{Id, ObjectiveId, OrganisationId, ReportScheduleId};
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::report::ScheduleSpec;
+use hyperverge_control_core::time::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use uuid::Uuid;
 
 /// A specification with its table.
 pub trait Spec: Serialize + DeserializeOwned + Clone + PartialEq + Send + Sync + 'static {
+    type Id: Id + Column;
+
     const TABLE: &'static Table<Definition<Self>>;
     /// Deletes the row with the id `$2`.
     const DELETE: &'static str;
@@ -22,8 +25,10 @@ pub trait Spec: Serialize + DeserializeOwned + Clone + PartialEq + Send + Sync +
 }
 
 macro_rules! stored_in {
-    ($spec:ty, $table:literal) => {
+    ($spec:ty, $id:ty, $table:literal) => {
         impl Spec for $spec {
+            type Id = $id;
+
             const TABLE: &'static Table<Definition<Self>> = &Table {
                 get: concat!("SELECT * FROM ", $table, " WHERE organisation_id = $1 AND id = $2"),
                 lock: concat!(
@@ -75,32 +80,36 @@ macro_rules! stored_in {
     };
 }
 
-stored_in!(ObjectiveSpec, "objectives");
-stored_in!(ScheduleSpec, "report_schedules");
+stored_in!(ObjectiveSpec, ObjectiveId, "objectives");
+stored_in!(ScheduleSpec, ReportScheduleId, "report_schedules");
 
 /// A stored specification.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Definition<S> {
-    pub id: Uuid,
+pub struct Definition<S: Spec> {
+    pub id: S::Id,
     pub spec: S,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
-    pub created_at: i64,
-    pub updated_at: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
 }
 
 /// The rows that may have this name of a monitor or channel in them, or without a name, all rows.
 pub async fn find<S: Spec>(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     name: Option<&str>,
 ) -> Result<Vec<Definition<S>>, StoreError> {
     let pattern = name.map_or("%".to_owned(), super::references::pattern);
     tx.fetch_all(S::LIKE, params![organisation, pattern]).await?.iter().map(read).collect()
 }
 
-pub async fn delete<S: Spec>(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
-    tx.execute(S::DELETE, params![organisation, id]).await.map(drop)
+pub async fn delete<S: Spec>(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: S::Id,
+) -> Result<(), StoreError> {
+    tx.execute(S::DELETE, params![organisation, id.as_uuid()]).await.map(drop)
 }
 
 pub(super) fn read<S: Spec>(row: &Row) -> Result<Definition<S>, StoreError> {
@@ -108,12 +117,14 @@ pub(super) fn read<S: Spec>(row: &Row) -> Result<Definition<S>, StoreError> {
 }
 
 impl<S: Spec> Record for Definition<S> {
+    type Id = S::Id;
+
     const ROUTES_ALERTS: bool = true;
 
     fn values(&self) -> Result<Vec<Value>, StoreError> {
         let spec = json_text("spec", &self.spec)?;
         Ok(params![
-            self.id,
+            self.id.as_uuid(),
             self.spec.name(),
             spec,
             self.revision,
@@ -122,7 +133,7 @@ impl<S: Spec> Record for Definition<S> {
         ])
     }
 
-    fn revise(&mut self, now: i64) {
+    fn revise(&mut self, now: Timestamp) {
         (self.revision, self.updated_at) = (self.revision + 1, now);
     }
 
@@ -130,7 +141,7 @@ impl<S: Spec> Record for Definition<S> {
         self.revision
     }
 
-    fn id(&self) -> Uuid {
+    fn id(&self) -> S::Id {
         self.id
     }
 }

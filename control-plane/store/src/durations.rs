@@ -6,6 +6,7 @@ use crate::limits::SUMMARISED_SERIES;
 use crate::params;
 use hyperverge_control_core::latency::Timing;
 use hyperverge_control_core::series::{Histogram, PackedRange, day_of, packed_timings};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::ops::Range;
 
@@ -13,11 +14,12 @@ use std::ops::Range;
 pub async fn timings(
     tx: &mut Tx,
     series: i64,
-    range: &Range<i64>,
+    range: &Range<Timestamp>,
 ) -> Result<Vec<Timing>, StoreError> {
     const SQL: &str = "SELECT body FROM segments WHERE series = $1 AND day BETWEEN $2 AND $3";
     let mut found = unpacked(tx, series, range).await?;
-    let [first, last] = [range.start, range.end - 1].map(|at| day_of(at * 1_000));
+    let [first, last] =
+        [range.start, range.end - TimeDelta::MILLISECOND].map(|at| day_of(at.to_micros()));
     for row in tx.fetch_all(SQL, params![series, first, last]).await? {
         found.extend(packed_timings(&row.get::<Vec<u8>>("body")?, range).map_err(unreadable)?);
     }
@@ -28,7 +30,7 @@ pub async fn timings(
 /// A histogram for each series with its range (ms), in the same order.
 pub async fn histograms(
     tx: &mut Tx,
-    wanted: &[(i64, Range<i64>)],
+    wanted: &[(i64, Range<Timestamp>)],
 ) -> Result<Vec<Histogram>, StoreError> {
     let with_rows = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
         "SELECT l.place FROM listed l WHERE (SELECT MIN(c.due_us) FROM checks c
@@ -36,7 +38,7 @@ pub async fn histograms(
     let mut all = Vec::new();
     for some in wanted.chunks(SUMMARISED_SERIES) {
         let listed = rows_text(some.iter().enumerate().map(|(place, (series, range))| {
-            let (from_us, until_us) = (range.start * 1_000, range.end * 1_000);
+            let (from_us, until_us) = (range.start.to_micros(), range.end.to_micros());
             json!({ "place": place, "series": series, "from_us": from_us, "until_us": until_us })
         }));
         let mut found = packed(tx, some, &listed).await?;
@@ -52,7 +54,7 @@ pub async fn histograms(
 
 async fn packed(
     tx: &mut Tx,
-    wanted: &[(i64, Range<i64>)],
+    wanted: &[(i64, Range<Timestamp>)],
     listed: &str,
 ) -> Result<Vec<Histogram>, StoreError> {
     // A day needs its segment if the range begins or ends within one of its quarters.
@@ -79,7 +81,11 @@ async fn packed(
     unpacked.map_err(|error| StoreError::Column { column: "body", source: Box::new(error) })?
 }
 
-async fn unpacked(tx: &mut Tx, series: i64, range: &Range<i64>) -> Result<Vec<Timing>, StoreError> {
+async fn unpacked(
+    tx: &mut Tx,
+    series: i64,
+    range: &Range<Timestamp>,
+) -> Result<Vec<Timing>, StoreError> {
     let sql = gathered!(
         tx,
         "due_us, outcome,
@@ -90,6 +96,7 @@ async fn unpacked(tx: &mut Tx, series: i64, range: &Range<i64>) -> Result<Vec<Ti
         uuids [],
         "FROM checks WHERE series = $1 AND due_us >= $2 AND due_us < $3 AND burst_index = 0"
     );
-    let rows = gather(tx, sql, params![series, range.start * 1_000, range.end * 1_000]).await?;
+    let rows =
+        gather(tx, sql, params![series, range.start.to_micros(), range.end.to_micros()]).await?;
     Ok(rows.into_iter().filter_map(|(due, outcome, us)| Timing::new(due, outcome, us)).collect())
 }

@@ -4,8 +4,9 @@ use super::results::{self, Origin};
 use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::generated::Period;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// Whether any organisation has a result, or a report of a job.
 pub async fn has_results(tx: &mut Tx) -> Result<bool, StoreError> {
@@ -17,8 +18,8 @@ pub async fn has_results(tx: &mut Tx) -> Result<bool, StoreError> {
 /// Stores that the regions which have had an agent have had it since `start`.
 pub async fn backdate_regions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    start: i64,
+    organisation_id: OrganisationId,
+    start: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE regions SET created_at = $2, first_agent_at = $2
         WHERE organisation_id = $1 AND first_agent_at > $2";
@@ -28,9 +29,9 @@ pub async fn backdate_regions(
 /// Stores that a revision of a monitor was made at `at`. Call it for the oldest revision first.
 pub async fn backdate_revision(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
     revision: i64,
-    at: i64,
+    at: Timestamp,
 ) -> Result<(), StoreError> {
     const MONITOR: &str = "UPDATE monitors
         SET created_at = CASE WHEN created_at > $3 THEN $3 ELSE created_at END, updated_at = $3
@@ -45,7 +46,7 @@ pub async fn backdate_revision(
 pub async fn add_assignment(
     tx: &mut Tx,
     origin: &Origin,
-    monitor_id: Uuid,
+    monitor_id: MonitorId,
     period: &Period,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO assignments (organisation_id, monitor_id, region_id, agent_id,

@@ -7,17 +7,18 @@
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::limits::NOTES_AT_ONCE;
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{Cause, TimelineNote};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 pub use hyperverge_control_core::paging::StoredGroup;
 
 /// The open groups, those with the newest members first.
 pub async fn open(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     limit: i64,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups
@@ -29,7 +30,7 @@ pub async fn open(
 /// The open groups whose members are all resolved. Those that are only listed do not count.
 pub async fn over(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     limit: i64,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups g
@@ -43,9 +44,9 @@ pub async fn over(
 /// The monitors whose incidents lead the groups of these incidents. Messages add events to the leads.
 pub async fn leads(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: Vec<Uuid>,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    incidents: Vec<IncidentId>,
+) -> Result<BTreeSet<MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT DISTINCT l.subject_id FROM incidents i
         JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
         JOIN incidents l ON l.organisation_id = g.organisation_id AND l.id = g.lead_incident_id
@@ -53,15 +54,15 @@ pub async fn leads(
             AND l.subject_kind = 'monitor' AND i.id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, incidents]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
-    let ids: Vec<Option<Uuid>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
+    let ids: Vec<Option<MonitorId>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
     Ok(ids.into_iter().flatten().collect())
 }
 
 /// The group with this id.
 pub async fn get(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: GroupId,
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups WHERE organisation_id = $1 AND id = $2";
     tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(read).transpose()
@@ -70,8 +71,8 @@ pub async fn get(
 /// The group that the incident leads.
 pub async fn led_by(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    lead: Uuid,
+    organisation_id: OrganisationId,
+    lead: IncidentId,
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id = $2";
@@ -81,8 +82,8 @@ pub async fn led_by(
 /// The groups that these incidents lead.
 pub async fn all_led_by(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    leads: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    leads: Vec<IncidentId>,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id ", uuids "$2", "");
@@ -92,8 +93,8 @@ pub async fn all_led_by(
 /// The groups with these ids.
 pub async fn some(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    ids: Vec<GroupId>,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incident_groups WHERE organisation_id = $1
         AND id ", uuids "$2", " ORDER BY id");
@@ -104,16 +105,16 @@ pub async fn some(
 /// ones.
 pub async fn page(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     open: Option<bool>,
-    before: Option<Uuid>,
+    before: Option<GroupId>,
     limit: i64,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups WHERE organisation_id = $1 AND id < $2
             AND ($3 = '' OR state = $3)
         ORDER BY id DESC LIMIT $4";
     let state = open.map_or("", |open| if open { "open" } else { "resolved" });
-    let values = params![organisation_id, before.unwrap_or(Uuid::max()), state, limit];
+    let values = params![organisation_id, before.unwrap_or(GroupId::max()), state, limit];
     tx.fetch_all(SQL, values).await?.iter().map(read).collect()
 }
 
@@ -130,9 +131,9 @@ pub struct Size {
 /// The sizes of these groups.
 pub async fn sizes(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, Size>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: Vec<GroupId>,
+) -> Result<BTreeMap<GroupId, Size>, StoreError> {
     let sql = crate::among!(tx, "SELECT group_id, COUNT(*) AS members,
             COUNT(CASE WHEN resolved_at IS NULL THEN 1 END) AS failing,
             COUNT(CASE WHEN resolved_at IS NULL AND paged THEN 1 END) AS outages
@@ -156,26 +157,27 @@ pub async fn sizes(
 /// How many members the group of each of these incidents has.
 pub async fn members_by_incident(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, u32>, StoreError> {
+    organisation_id: OrganisationId,
+    incidents: Vec<IncidentId>,
+) -> Result<BTreeMap<IncidentId, u32>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, group_id FROM incidents
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let read = |row: &Row| Ok((row.get("id")?, row.get("group_id")?));
-    let found: Vec<(Uuid, Option<Uuid>)> =
+    let found: Vec<(IncidentId, Option<GroupId>)> =
         tx.fetch_as(sql, params![organisation_id, incidents], read).await?;
-    let ids: BTreeSet<Uuid> = found.iter().filter_map(|(_, group)| *group).collect();
+    let ids: BTreeSet<GroupId> = found.iter().filter_map(|(_, group)| *group).collect();
     let sizes = sizes(tx, organisation_id, ids.into_iter().collect()).await?;
-    let members = |(id, group): (Uuid, Option<Uuid>)| Some((id, sizes.get(&group?)?.members));
+    let members =
+        |(id, group): (IncidentId, Option<GroupId>)| Some((id, sizes.get(&group?)?.members));
     Ok(found.into_iter().filter_map(members).collect())
 }
 
 /// The monitors that fail in a group whose lead is silenced at `now`, each with the end of that.
 pub async fn silenced_members(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
-) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    organisation_id: OrganisationId,
+    now: Timestamp,
+) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
     const SQL: &str = "SELECT i.subject_id, MAX(s.ends_at) AS ends_at FROM suppressions s
         JOIN incident_groups g
             ON g.organisation_id = s.organisation_id AND g.lead_incident_id = s.incident_id
@@ -186,8 +188,8 @@ pub async fn silenced_members(
         GROUP BY i.subject_id";
     let mut members = BTreeMap::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, now]).await? {
-        if let Ok(id) = row.get::<String>("subject_id")?.parse::<Uuid>() {
-            members.insert(id, row.get::<i64>("ends_at")?);
+        if let Ok(id) = row.get::<String>("subject_id")?.parse::<MonitorId>() {
+            members.insert(id, row.get::<Timestamp>("ends_at")?);
         }
     }
     Ok(members)
@@ -197,9 +199,9 @@ pub async fn silenced_members(
 /// again, because a lead has only one of each kind.
 pub async fn insert(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     new: &StoredGroup,
-) -> Result<Uuid, StoreError> {
+) -> Result<GroupId, StoreError> {
     const SQL: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
             summary, lead_incident_id, state, opened_at, paged, quiet, told_global,
             newest_started_at, interval_ms)
@@ -230,7 +232,7 @@ pub async fn insert(
 /// Writes what changes in groups. Only a summary can go back to an earlier value.
 pub async fn update(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     groups: Vec<&StoredGroup>,
 ) -> Result<(), StoreError> {
     if groups.is_empty() {
@@ -254,9 +256,9 @@ pub async fn update(
 /// Closes groups. Deletes those without members that nobody was notified of.
 pub async fn close(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-    now: i64,
+    organisation_id: OrganisationId,
+    ids: Vec<GroupId>,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let none = crate::among!(tx, "DELETE FROM incident_groups
         WHERE organisation_id = $1 AND state = 'open' AND NOT paged
@@ -273,9 +275,9 @@ pub async fn close(
 /// Writes timeline notes in their order, each with the next number of its incident.
 pub async fn note(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     notes: &[TimelineNote],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let number = crate::listed!(tx, "$2", [incident_id uuid],
         "UPDATE incidents SET last_event = incidents.last_event + 1
@@ -300,8 +302,8 @@ pub async fn note(
 /// Puts each incident into its group. `None` removes it from the one that it has.
 pub async fn set_members(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    groups: BTreeMap<Uuid, Option<Uuid>>,
+    organisation_id: OrganisationId,
+    groups: BTreeMap<IncidentId, Option<GroupId>>,
 ) -> Result<(), StoreError> {
     if groups.is_empty() {
         return Ok(());
@@ -318,7 +320,7 @@ pub async fn set_members(
 /// Splits the notes into statements, so that each has an incident only once.
 fn turns(notes: &[TimelineNote]) -> Vec<Vec<&TimelineNote>> {
     let mut turns: Vec<Vec<&TimelineNote>> = Vec::new();
-    let mut written: BTreeMap<Uuid, usize> = BTreeMap::new();
+    let mut written: BTreeMap<IncidentId, usize> = BTreeMap::new();
     for note in notes {
         let turn = written.entry(note.incident_id).or_default();
         if turns.len() == *turn {

@@ -7,15 +7,16 @@ use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::heartbeat::{Recoveries, Report, Reported};
+use hyperverge_control_core::ids::{HeartbeatReportId, MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// One report of a job.
 #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
 pub struct JobReport {
-    pub id: Uuid,
-    pub at: i64,
+    pub id: HeartbeatReportId,
+    pub at: Timestamp,
     pub kind: Report,
     pub exit_code: Option<i64>,
     pub log: String,
@@ -26,9 +27,9 @@ pub struct JobReport {
 pub async fn expect(
     tx: &mut Tx,
     keys: &Keys,
-    job @ (organisation_id, monitor_id): (Uuid, Uuid),
+    job @ (organisation_id, monitor_id): (OrganisationId, MonitorId),
     key: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const EXPECT: &str =
         "INSERT INTO heartbeats (organisation_id, monitor_id, key_hash, sealed_key,
@@ -43,7 +44,7 @@ pub async fn expect(
 pub async fn set_key(
     tx: &mut Tx,
     keys: &Keys,
-    job @ (organisation_id, monitor_id): (Uuid, Uuid),
+    job @ (organisation_id, monitor_id): (OrganisationId, MonitorId),
     key: &str,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE heartbeats SET key_hash = $3, sealed_key = $4
@@ -53,7 +54,10 @@ pub async fn set_key(
 }
 
 /// The organisation and the monitor whose job reports to this address.
-pub async fn by_key(tx: &mut Tx, key: &str) -> Result<Option<(Uuid, Uuid)>, StoreError> {
+pub async fn by_key(
+    tx: &mut Tx,
+    key: &str,
+) -> Result<Option<(OrganisationId, MonitorId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id FROM heartbeats WHERE key_hash = $1";
     let row = tx.fetch_optional(SQL, params![hash(key)]).await?;
     row.map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).transpose()
@@ -63,7 +67,7 @@ pub async fn by_key(tx: &mut Tx, key: &str) -> Result<Option<(Uuid, Uuid)>, Stor
 pub async fn key(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation_id, monitor_id): (Uuid, Uuid),
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str =
         "SELECT sealed_key FROM heartbeats WHERE organisation_id = $1 AND monitor_id = $2";
@@ -75,11 +79,15 @@ pub async fn key(
 }
 
 /// The encryption binds a key to its monitor.
-pub fn sealed_key_place(organisation_id: Uuid, monitor_id: Uuid) -> String {
+pub fn sealed_key_place(organisation_id: OrganisationId, monitor_id: MonitorId) -> String {
     format!("heartbeat/{organisation_id}/{monitor_id}")
 }
 
-fn seal(keys: &Keys, (organisation_id, monitor_id): (Uuid, Uuid), key: &str) -> Vec<u8> {
+fn seal(
+    keys: &Keys,
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
+    key: &str,
+) -> Vec<u8> {
     keys.seal(sealed_key_place(organisation_id, monitor_id).as_bytes(), key.as_bytes())
 }
 
@@ -91,9 +99,9 @@ fn hash(key: &str) -> String {
 /// What these monitors' jobs have reported.
 pub async fn reported(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, Reported>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Reported>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM heartbeats
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
@@ -110,7 +118,7 @@ pub async fn reported(
         });
         Ok((row.get("monitor_id")?, known))
     };
-    let mut jobs: BTreeMap<Uuid, Reported> =
+    let mut jobs: BTreeMap<MonitorId, Reported> =
         rows.iter().map(read).collect::<Result<_, StoreError>>()?;
     let Some(since) = jobs.values().map(Reported::last_at).min() else { return Ok(jobs) };
     let now = tx.now().await?;
@@ -125,10 +133,10 @@ pub async fn reported(
 /// Monitors whose verdict may have changed by `now` without a report.
 pub async fn due(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
     limit: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT monitor_id FROM heartbeats
         WHERE organisation_id = $1 AND look_at <= $2 ORDER BY look_at LIMIT $3";
     let rows = tx.fetch_all(SQL, params![organisation_id, now, limit]).await?;
@@ -138,9 +146,9 @@ pub async fn due(
 /// Stores when to check a job next.
 pub async fn look_at(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    at: i64,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE heartbeats SET look_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND look_at <> $3";
@@ -150,7 +158,7 @@ pub async fn look_at(
 /// Stores what is known about a job.
 pub async fn put(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
     known: &Reported,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE heartbeats SET started_at = $3, ended_at = $4, failure = $5,
@@ -174,7 +182,7 @@ pub async fn put(
 /// Stores a report, and what is `known` after it.
 pub async fn add(
     tx: &mut Tx,
-    job @ (organisation_id, monitor_id): (Uuid, Uuid),
+    job @ (organisation_id, monitor_id): (OrganisationId, MonitorId),
     report: &JobReport,
     known: &Reported,
 ) -> Result<(), StoreError> {
@@ -196,8 +204,8 @@ pub async fn add(
 /// Whether this report is among those that are kept.
 pub async fn has_report(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
-    id: Uuid,
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
+    id: HeartbeatReportId,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT id FROM heartbeat_reports
         WHERE organisation_id = $1 AND monitor_id = $2 AND id = $3";
@@ -207,8 +215,8 @@ pub async fn has_report(
 /// The stored reports, the newest first.
 pub async fn reports(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
 ) -> Result<Vec<JobReport>, StoreError> {
     const SQL: &str = "SELECT * FROM heartbeat_reports
         WHERE organisation_id = $1 AND monitor_id = $2 ORDER BY id DESC";
@@ -221,9 +229,9 @@ pub async fn reports(
 /// What these jobs wrote last in their present or failed run, for a notification.
 pub async fn outputs(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, String>, StoreError> {
     if monitor_ids.is_empty() {
         return Ok(BTreeMap::new());
     }

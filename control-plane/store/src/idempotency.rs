@@ -6,7 +6,8 @@
 
 use super::{StoreError, Tx};
 use crate::params;
-use uuid::Uuid;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// The answer that belongs to a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,15 +20,15 @@ pub struct Answered {
 }
 
 /// How long a key keeps its answer, ms.
-const KEPT_MS: i64 = 24 * 3_600_000;
+const KEPT_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// Claims a key. `false` if it is taken; then call [`find`] in a new transaction.
 pub async fn claim(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     key: &str,
     request_hash: Vec<u8>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "INSERT INTO idempotency_keys
             (organisation_id, idempotency_key, request_hash, status, body, created_at)
@@ -41,7 +42,7 @@ pub async fn claim(
 /// Stores the answer of a claimed key.
 pub async fn settle(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     key: &str,
     status: u16,
     body: &str,
@@ -54,7 +55,7 @@ pub async fn settle(
 /// The answer of a key.
 pub async fn find(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     key: &str,
 ) -> Result<Option<Answered>, StoreError> {
     const SQL: &str = "SELECT request_hash, status, body FROM idempotency_keys

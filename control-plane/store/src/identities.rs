@@ -2,29 +2,34 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::RoleSource;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// A person's account at a provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
-    pub organisation_id: Uuid,
-    pub user_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub user_id: UserId,
     pub issuer: String,
     pub subject: String,
     pub role_source: RoleSource,
     /// When the provider last admitted the person.
-    pub confirmed_at: Option<i64>,
+    pub confirmed_at: Option<Timestamp>,
     /// The client to which the provider gave the refresh token.
     pub client_id: Option<String>,
     pub sealed_refresh: Option<Vec<u8>>,
     /// When to ask the provider again. `None` without a refresh token.
-    pub check_at: Option<i64>,
+    pub check_at: Option<Timestamp>,
 }
 
 impl Identity {
     /// A link that the provider has not confirmed yet.
-    pub fn new((organisation_id, user_id): (Uuid, Uuid), issuer: &str, subject: &str) -> Self {
+    pub fn new(
+        (organisation_id, user_id): (OrganisationId, UserId),
+        issuer: &str,
+        subject: &str,
+    ) -> Self {
         Self {
             organisation_id,
             user_id,
@@ -45,7 +50,7 @@ impl Identity {
 }
 
 /// The encryption binds a refresh token to its person.
-pub fn sealed_refresh_place(organisation: Uuid, user: Uuid) -> String {
+pub fn sealed_refresh_place(organisation: OrganisationId, user: UserId) -> String {
     format!("refresh-token/{organisation}/{user}")
 }
 
@@ -85,7 +90,7 @@ pub async fn by_subject(
 pub async fn of_user(
     tx: &mut Tx,
     issuer: &str,
-    (organisation, user): (Uuid, Uuid),
+    (organisation, user): (OrganisationId, UserId),
 ) -> Result<Option<Identity>, StoreError> {
     const SQL: &str =
         "SELECT * FROM identities WHERE issuer = $1 AND organisation_id = $2 AND user_id = $3";
@@ -97,7 +102,7 @@ pub async fn of_user(
 pub async fn all(
     tx: &mut Tx,
     issuer: &str,
-    organisation: Uuid,
+    organisation: OrganisationId,
 ) -> Result<Vec<Identity>, StoreError> {
     const SQL: &str = "SELECT * FROM identities WHERE issuer = $1 AND organisation_id = $2";
     tx.fetch_all(SQL, params![issuer, organisation]).await?.iter().map(read).collect()
@@ -108,8 +113,8 @@ pub async fn all(
 pub async fn claim_due(
     tx: &mut Tx,
     issuer: &str,
-    now: i64,
-    again_at: i64,
+    now: Timestamp,
+    again_at: Timestamp,
 ) -> Result<Option<Identity>, StoreError> {
     const SQL: &str = "UPDATE identities SET check_at = $3
         WHERE check_at <= $2 AND (organisation_id, user_id) IN (SELECT organisation_id, user_id
@@ -119,7 +124,10 @@ pub async fn claim_due(
 }
 
 /// Deletes the link of a person. Returns whether there was one.
-pub async fn delete(tx: &mut Tx, (organisation, user): (Uuid, Uuid)) -> Result<bool, StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    (organisation, user): (OrganisationId, UserId),
+) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM identities WHERE organisation_id = $1 AND user_id = $2";
     Ok(tx.execute(SQL, params![organisation, user]).await? == 1)
 }
@@ -127,7 +135,7 @@ pub async fn delete(tx: &mut Tx, (organisation, user): (Uuid, Uuid)) -> Result<b
 /// Notes that an admin replaced the default role. A role of a group still ends with the group.
 pub async fn note_role_by_admin(
     tx: &mut Tx,
-    (organisation, user): (Uuid, Uuid),
+    (organisation, user): (OrganisationId, UserId),
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE identities SET role_source = 'admin'
         WHERE organisation_id = $1 AND user_id = $2 AND role_source = 'default'";

@@ -6,23 +6,24 @@
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::DISTRUSTED;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{INTENT_WAIT_MS, PostponedIntent, SettledIntent};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// A stored intent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Intent {
-    pub organisation_id: Uuid,
-    pub incident_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub incident_id: IncidentId,
     pub event_number: i64,
     pub kind: NoticeKind,
     /// Whether only routes that ask for low-priority incidents get it.
     pub quiet: bool,
-    pub due_at: i64,
-    pub created_at: i64,
+    pub due_at: Timestamp,
+    pub created_at: Timestamp,
 }
 
 /// An intent that waits.
@@ -42,7 +43,7 @@ pub async fn insert(tx: &mut Tx, intent: &Intent) -> Result<bool, StoreError> {
 /// Like [`insert`], for any number of one organisation. Returns how many were new.
 pub async fn insert_all(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     intents: &[Intent],
 ) -> Result<u64, StoreError> {
     if intents.is_empty() {
@@ -72,10 +73,10 @@ pub async fn insert_all(
 /// may need a comparison. `sightings::suspicious` checks whether they do.
 pub async fn organisations_with_work(
     tx: &mut Tx,
-    now: i64,
+    now: Timestamp,
     failing: i64,
     limit: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM page_intents
                 WHERE settled_at IS NULL AND (due_at <= $1 OR due_at > $5)
             UNION SELECT organisation_id FROM agents
@@ -99,7 +100,7 @@ pub async fn organisations_with_work(
 /// The waiting intents of an organisation, in the order in which they are due.
 pub async fn waiting(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     limit: i64,
 ) -> Result<Vec<Waiting>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents
@@ -121,9 +122,9 @@ pub struct IntentLimits {
 /// that are not due, which keep their groups open.
 pub async fn pressing(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     with_ends: bool,
-    now: i64,
+    now: Timestamp,
     limits: IntentLimits,
 ) -> Result<Vec<Waiting>, StoreError> {
     const URGENT: &str = "SELECT incident_id FROM page_intents
@@ -136,7 +137,7 @@ pub async fn pressing(
             AND ((due_at > $2 AND kind = 'opened' AND NOT quiet AND hold_reason IS NULL)
                 OR (due_at <= $2 AND (kind = 'widened' OR (kind = 'opened' AND quiet))))
         ORDER BY quiet, due_at LIMIT $3";
-    let read = |row: &Row| row.get::<Uuid>("incident_id");
+    let read = |row: &Row| row.get::<IncidentId>("incident_id");
     let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_ends, limits.urgent];
     let mut ids = tx.fetch_as(URGENT, values, read).await?;
     ids.extend(tx.fetch_as(OTHERS, params![organisation_id, now, limits.others], read).await?);
@@ -146,8 +147,8 @@ pub async fn pressing(
 /// The waiting intents of these incidents.
 pub async fn waiting_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
 ) -> Result<Vec<Waiting>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
@@ -155,7 +156,11 @@ pub async fn waiting_of(
 }
 
 /// Whether the organisation has an intent that is due at `now`.
-pub async fn any_due(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<bool, StoreError> {
+pub async fn any_due(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    now: Timestamp,
+) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3)
         LIMIT 1";
@@ -166,9 +171,9 @@ pub async fn any_due(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<boo
 /// Those of these incidents that have a waiting intent.
 pub async fn waiting_among(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
+) -> Result<BTreeSet<IncidentId>, StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
@@ -178,9 +183,9 @@ pub async fn waiting_among(
 /// When the beginning of each of these incidents was last decided.
 pub async fn decided_at(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
+) -> Result<BTreeMap<IncidentId, Timestamp>, StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, MAX(settled_at) AS at FROM page_intents
         WHERE organisation_id = $1 AND kind = 'opened' AND +settled_at IS NOT NULL AND incident_id ",
         uuids "$2", " GROUP BY incident_id");
@@ -191,9 +196,9 @@ pub async fn decided_at(
 /// Settles intents that still wait.
 pub async fn settle(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     settled: &[SettledIntent],
-    now: i64,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$3", [incident_id uuid, event_number bigint, outcome text],
         "UPDATE page_intents SET settled_at = $2, outcome = l.outcome FROM listed l
@@ -213,7 +218,7 @@ pub async fn settle(
 /// Postpones intents.
 pub async fn postpone(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     postponed: &[PostponedIntent],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",

@@ -7,13 +7,13 @@
 use crate::heartbeats::JobReport;
 use crate::limits::{JOB_REPORTS, SPOOLED_REPORTS};
 use crate::{Backend, Store, StoreError};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_logging::error;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use uuid::Uuid;
 
 const COMPLETE: &str = "json";
 
@@ -24,8 +24,8 @@ pub struct JobSpool(PathBuf);
 /// A report with its job.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SpooledReport {
-    pub organisation_id: Uuid,
-    pub monitor_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub monitor_id: MonitorId,
     pub report: JobReport,
 }
 
@@ -52,7 +52,7 @@ impl JobSpool {
     }
 
     /// Whether reports of this job wait. Its next one must not overtake them.
-    pub async fn has(&self, monitor_id: Uuid) -> Result<bool, StoreError> {
+    pub async fn has(&self, monitor_id: MonitorId) -> Result<bool, StoreError> {
         let job = monitor_id.to_string();
         self.work(move |folder| Ok(names(folder)?.iter().any(|name| name.contains(&job)))).await
     }

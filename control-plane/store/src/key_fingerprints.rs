@@ -3,6 +3,7 @@
 use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::{Fingerprints, KeyKind, KeyState, Keys, KnownKey};
+use hyperverge_control_core::time::Timestamp;
 
 /// Why the keys are not accepted.
 #[derive(Debug, thiserror::Error)]
@@ -57,7 +58,7 @@ pub async fn add(
     tx: &mut Tx,
     kind: KeyKind,
     fingerprint: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO key_fingerprints (name, fingerprint, created_at)
         VALUES ($1, $2, $3) ON CONFLICT (name) DO NOTHING";
@@ -69,7 +70,7 @@ pub async fn put_next(
     tx: &mut Tx,
     kind: KeyKind,
     fingerprint: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
         VALUES ($1, $2, 'next', $3)";
@@ -92,7 +93,7 @@ pub async fn replace(
     tx: &mut Tx,
     kind: KeyKind,
     fingerprint: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     fill_trusted_keys(tx).await?;
     tx.execute("DELETE FROM other_keys WHERE name = $1", params![kind.name()]).await?;
@@ -109,7 +110,7 @@ async fn set_current(
     tx: &mut Tx,
     kind: KeyKind,
     fingerprint: &str,
-    at: i64,
+    at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "UPDATE key_fingerprints SET fingerprint = $2, created_at = $3 WHERE name = $1";

@@ -4,7 +4,7 @@ use super::{Row, StoreError, Tx, key_fingerprints};
 use crate::limits::KEY_HOLDER_MS;
 use crate::{from_row, params};
 use hyperverge_control_base::keys::{Fingerprints, KeyState};
-use uuid::Uuid;
+use hyperverge_control_core::ids::ProcessId;
 
 /// A running process.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub struct KeyHolder {
 }
 
 /// Stores that this run of a process works with these keys.
-pub async fn put(tx: &mut Tx, run: Uuid, holder: &KeyHolder) -> Result<(), StoreError> {
+pub async fn put(tx: &mut Tx, run: ProcessId, holder: &KeyHolder) -> Result<(), StoreError> {
     const GONE: &str = "DELETE FROM key_holders WHERE heard_at < $1 OR heard_at > $2";
     const SQL: &str = "INSERT INTO key_holders (run, process, held, in_use, heard_at)
         VALUES ($1, $2, $3, $4, $5) ON CONFLICT (run) DO UPDATE SET held = excluded.held,
@@ -29,7 +29,7 @@ pub async fn put(tx: &mut Tx, run: Uuid, holder: &KeyHolder) -> Result<(), Store
 }
 
 /// Stores that this run has ended.
-pub async fn remove(tx: &mut Tx, run: Uuid) -> Result<(), StoreError> {
+pub async fn remove(tx: &mut Tx, run: ProcessId) -> Result<(), StoreError> {
     tx.execute("DELETE FROM key_holders WHERE run = $1", params![run]).await.map(drop)
 }
 

@@ -4,7 +4,8 @@ use super::{StoreError, Tx};
 use crate::limits;
 use crate::params;
 use hyperverge_control_core::client_address::Network;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{OrganisationId, UserId};
+use hyperverge_control_core::time::Timestamp;
 
 /// Whether the account with this e-mail address has signed in from `network`.
 pub async fn contains(tx: &mut Tx, email: &str, network: Network) -> Result<bool, StoreError> {
@@ -18,10 +19,10 @@ pub async fn contains(tx: &mut Tx, email: &str, network: Network) -> Result<bool
 /// deleted.
 pub async fn remember(
     tx: &mut Tx,
-    organisation: Uuid,
-    user: Uuid,
+    organisation: OrganisationId,
+    user: UserId,
     network: Network,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const NOTE: &str =
         "INSERT INTO known_addresses (organisation_id, user_id, network, last_sign_in_at)

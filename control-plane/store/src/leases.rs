@@ -6,26 +6,27 @@
 
 use super::{Store, StoreError, Tx};
 use crate::params;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{OrganisationId, ProcessId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// A lease as its holder knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lease {
     /// Nil for work that concerns the whole installation.
-    pub organisation_id: Uuid,
+    pub organisation_id: OrganisationId,
     pub name: &'static str,
-    pub holder: Uuid,
+    pub holder: ProcessId,
     pub fence: i64,
-    pub held_until: i64,
+    pub held_until: Timestamp,
 }
 
 /// Takes or renews the lease for `for_ms`; `None` while another process holds it.
 pub async fn acquire(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     name: &'static str,
-    holder: Uuid,
-    for_ms: i64,
+    holder: ProcessId,
+    for_ms: TimeDelta,
 ) -> Result<Option<Lease>, StoreError> {
     const SQL: &str = "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
         VALUES ($1, $2, $3, 1, $5)
@@ -56,7 +57,7 @@ pub async fn guard(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
 }
 
 /// Releases all leases of `holder`, so that another process need not wait for their end.
-pub async fn release(tx: &mut Tx, holder: Uuid) -> Result<(), StoreError> {
+pub async fn release(tx: &mut Tx, holder: ProcessId) -> Result<(), StoreError> {
     tx.execute("UPDATE leases SET held_until = 0 WHERE holder = $1", params![holder]).await?;
     Ok(())
 }
@@ -74,12 +75,12 @@ pub(super) async fn stamp(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
         VALUES ($1, $2, $1, 0, $3)
         ON CONFLICT (organisation_id, name) DO UPDATE SET held_until = excluded.held_until";
     let now = tx.now().await?;
-    tx.execute(SQL, params![Uuid::nil(), name, now]).await.map(drop)
+    tx.execute(SQL, params![OrganisationId::nil(), name, now]).await.map(drop)
 }
 
 /// The time of the last [`stamp`].
-pub(super) async fn stamped_at(tx: &mut Tx, name: &str) -> Result<Option<i64>, StoreError> {
+pub(super) async fn stamped_at(tx: &mut Tx, name: &str) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT held_until FROM leases WHERE organisation_id = $1 AND name = $2";
-    let row = tx.fetch_optional(SQL, params![Uuid::nil(), name]).await?;
+    let row = tx.fetch_optional(SQL, params![OrganisationId::nil(), name]).await?;
     row.map(|row| row.get("held_until")).transpose()
 }

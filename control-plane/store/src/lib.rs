@@ -116,6 +116,8 @@ mod value;
 pub use bulk::BulkWrites;
 pub use error::StoreError;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
+use hyperverge_control_core::ids::Id;
+use hyperverge_control_core::time::Timestamp;
 pub use postgres::FIND_TABLES;
 pub use postgres::search::{NoServer, writable as writable_postgres};
 pub use postgres::servers::UrlSource;
@@ -125,7 +127,6 @@ use std::time::Duration;
 pub use table::{Record, Table};
 pub use tx::Tx;
 use tx::TxKind;
-use uuid::Uuid;
 pub use value::{Column, Row, Value};
 
 /// Builds the parameter list of a statement: `params![id, name]`.
@@ -325,7 +326,7 @@ impl Store {
     }
 
     /// The database's time, ms.
-    pub async fn now(&self) -> Result<i64, StoreError> {
+    pub async fn now(&self) -> Result<Timestamp, StoreError> {
         let mut tx = self.read().await?;
         tx.now().await
     }
@@ -373,8 +374,8 @@ fn rows_text(rows: impl Iterator<Item = serde_json::Value>) -> String {
 }
 
 /// An id as [`crate::listed!`] reads it on both databases.
-fn listed_id(id: Uuid) -> String {
-    id.simple().to_string()
+fn listed_id(id: impl Id) -> String {
+    id.as_uuid().simple().to_string()
 }
 
 /// Bytes as [`crate::listed!`] reads them on both databases.

@@ -2,16 +2,17 @@
 
 pub use hyperverge_control_base::limits::*;
 
+use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// How long an agent is online before monitors are spread to it, ms.
-pub const SETTLE_MS: i64 = 10_000;
+pub const SETTLE_MS: TimeDelta = TimeDelta::from_secs(10);
 /// The same after it was offline, so that an unsteady agent gets none.
-pub const SETTLE_AFTER_LOSS_MS: i64 = 30_000;
+pub const SETTLE_AFTER_LOSS_MS: TimeDelta = TimeDelta::from_secs(30);
 /// Results that are later than this are behind, ms. One check that waits for its timeout delays them less.
-pub const BEHIND_AFTER_MS: i64 = 90_000;
+pub const BEHIND_AFTER_MS: TimeDelta = TimeDelta::from_secs(90);
 /// An agent without a heartbeat for this long is not behind, ms. No scheduler has run, as in a copy of the database.
-pub const BEHIND_AT_MOST_MS: i64 = 6 * 3_600_000;
+pub const BEHIND_AT_MOST_MS: TimeDelta = TimeDelta::from_hours(6);
 /// While PostgreSQL refuses the login, the configuration is read again this often.
 pub const POSTGRES_LOGIN_READ: Duration = Duration::from_secs(5);
 /// How long a transaction waits for its turn to write to SQLite.
@@ -81,9 +82,9 @@ pub const SEARCHED_DAYS: i64 = 120;
 /// Failures of each region at each end of an incident, from which its evidence is chosen.
 pub const EVIDENCE_RESULTS: usize = 10;
 /// How long before an incident's start its first failure may have been due, ms.
-pub const EVIDENCE_LEAD_MS: i64 = 60_000;
+pub const EVIDENCE_LEAD_MS: TimeDelta = TimeDelta::from_mins(1);
 /// How far each search for an incident's evidence reads, ms.
-pub const EVIDENCE_REACH_MS: i64 = 25 * 3_600_000;
+pub const EVIDENCE_REACH_MS: TimeDelta = TimeDelta::from_hours(25);
 /// The age at which a check is packed, and the time between two compactions of a series.
 pub const COMPACTED_AFTER: Duration = Duration::from_secs(3_600);
 /// See [`COMPACTED_AFTER`].
@@ -95,10 +96,10 @@ pub const JOB_REPORTS: i64 = 100;
 pub const SPOOLED_REPORTS: usize = 10_000;
 
 /// A rotation does not wait for a process that has been offline for this long, ms.
-pub const KEY_HOLDER_MS: i64 = 45_000;
+pub const KEY_HOLDER_MS: TimeDelta = TimeDelta::from_secs(45);
 
 /// How often the sign-in provider is asked about a person, ms.
-pub const PROVIDER_CHECK_MS: i64 = 86_400_000;
+pub const PROVIDER_CHECK_MS: TimeDelta = TimeDelta::from_days(1);
 /// Refused sign-ins of one name that the audit log takes in an hour.
 pub const REFUSALS_AN_HOUR: i64 = 20;
 
@@ -108,7 +109,7 @@ pub const AGENT_TRIALS: i64 = 16;
 pub const AGENT_TEST_TRIALS: i64 = 14;
 
 /// An older state of an objective is not shown, ms.
-pub const OBJECTIVE_STATE_MS: i64 = 15 * 60_000;
+pub const OBJECTIVE_STATE_MS: TimeDelta = TimeDelta::from_mins(15);
 /// Monitors whose names and labels one statement reads.
 pub const IDENTITIES_READ: usize = 1_000;
 /// Series whose summaries are in memory together.
@@ -138,12 +139,12 @@ pub const RECORD_BACKLOG: i64 = 500;
 pub const SECRETS: i64 = 2_000;
 
 /// How long a finished trace also serves other incidents of its address.
-pub const TRACE_SHARED_MS: i64 = 10_000;
+pub const TRACE_SHARED_MS: TimeDelta = TimeDelta::from_secs(10);
 /// How long the trace of an incident waits for its turn.
-pub const TRACE_QUEUE_MS: i64 = 120_000;
+pub const TRACE_QUEUE_MS: TimeDelta = TimeDelta::from_mins(2);
 /// Open orders of one agent for incidents. More would exhaust the answers of its first router.
 pub const AGENT_INCIDENT_TRACES: i64 = 2;
 /// Open orders of one agent, with those of people.
 pub const AGENT_TRACES: i64 = 6;
 /// How long news of a large group that people know can wait for results, ms.
-pub const GROUP_NEWS_MS: i64 = 45_000;
+pub const GROUP_NEWS_MS: TimeDelta = TimeDelta::from_secs(45);

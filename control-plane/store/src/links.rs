@@ -2,8 +2,9 @@
 
 use super::{Row, StoreError, Tx, api_tokens, users};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// The purposes of links, as they are stored.
 pub const INVITATION: &str = "invitation";
@@ -12,13 +13,13 @@ pub const RESET: &str = "reset";
 /// An open link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
-    pub organisation_id: Uuid,
+    pub organisation_id: OrganisationId,
     pub email: String,
     /// The role of the invited person.
     pub role: Role,
-    pub created_by: Uuid,
-    pub created_at: i64,
-    pub expires_at: i64,
+    pub created_by: UserId,
+    pub created_at: Timestamp,
+    pub expires_at: Timestamp,
 }
 
 /// Stores a link, and deletes earlier ones for the same address.
@@ -52,7 +53,7 @@ pub async fn take(
     tx: &mut Tx,
     purpose: &str,
     token_hash: Vec<u8>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Option<Link>, StoreError> {
     const SQL: &str = "DELETE FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3
         RETURNING organisation_id, email, role, created_by, created_at, expires_at";
@@ -65,7 +66,7 @@ pub async fn find(
     tx: &mut Tx,
     purpose: &str,
     token_hash: Vec<u8>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Option<Link>, StoreError> {
     const SQL: &str = "SELECT organisation_id, email, role, created_by, created_at, expires_at
         FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3";
@@ -75,8 +76,8 @@ pub async fn find(
 /// Open invitations, by address.
 pub async fn invitations(
     tx: &mut Tx,
-    organisation: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    now: Timestamp,
 ) -> Result<Vec<Link>, StoreError> {
     const SQL: &str = "SELECT organisation_id, email, role, created_by, created_at, expires_at
         FROM links WHERE organisation_id = $1 AND purpose = 'invitation' AND expires_at > $2
@@ -86,7 +87,8 @@ pub async fn invitations(
 
 /// The address of the person who made a link, also through one of their API tokens.
 pub async fn author(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreError> {
-    let token = api_tokens::get(tx, link.organisation_id, link.created_by).await?;
+    let token_id = ApiTokenId::from_uuid(link.created_by.as_uuid());
+    let token = api_tokens::get(tx, link.organisation_id, token_id).await?;
     let person = token.map_or(link.created_by, |token| token.person_id);
     Ok(users::get(tx, link.organisation_id, person).await?.map(|user| user.email))
 }
@@ -94,7 +96,7 @@ pub async fn author(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreErr
 /// Deletes the links for an address. Returns whether there was one.
 pub async fn forget(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     purpose: &str,
     email: &str,
 ) -> Result<bool, StoreError> {

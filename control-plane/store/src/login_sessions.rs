@@ -5,22 +5,23 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::people::Role;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// A refresh token.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginSession {
-    pub organisation: Uuid,
-    pub id: Uuid,
-    pub family: Uuid,
-    pub user: Uuid,
+    pub organisation: OrganisationId,
+    pub id: SessionId,
+    pub family: SessionId,
+    pub user: UserId,
     /// The user's generation when the family began.
     pub generation: i64,
-    pub created_at: i64,
-    pub expires_at: i64,
-    pub used_at: Option<i64>,
-    pub revoked_at: Option<i64>,
+    pub created_at: Timestamp,
+    pub expires_at: Timestamp,
+    pub used_at: Option<Timestamp>,
+    pub revoked_at: Option<Timestamp>,
     /// The name that the browser or program gave at the sign-in. Later tokens of the family have
     /// none.
     pub client: Option<String>,
@@ -63,7 +64,7 @@ pub enum Use {
 }
 
 /// Uses the token with this hash. If two requests use it at once, only one is the first.
-pub async fn spend(tx: &mut Tx, token_hash: Vec<u8>, now: i64) -> Result<Use, StoreError> {
+pub async fn spend(tx: &mut Tx, token_hash: Vec<u8>, now: Timestamp) -> Result<Use, StoreError> {
     const SPEND: &str = "UPDATE sessions SET used_at = $2
         WHERE token_hash = $1 AND used_at IS NULL AND revoked_at IS NULL AND expires_at > $2
         RETURNING organisation_id, id, family_id, user_id, generation, created_at, expires_at,
@@ -83,9 +84,9 @@ pub async fn spend(tx: &mut Tx, token_hash: Vec<u8>, now: i64) -> Result<Use, St
 /// Ends a family, with all its refresh tokens and access tokens.
 pub async fn end_family(
     tx: &mut Tx,
-    organisation: Uuid,
-    family: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    family: SessionId,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE sessions SET revoked_at = $3
         WHERE organisation_id = $1 AND family_id = $2 AND revoked_at IS NULL";
@@ -95,10 +96,10 @@ pub async fn end_family(
 /// Ends every session of a person but `kept`. Returns how many tokens were revoked.
 pub async fn end_others(
     tx: &mut Tx,
-    organisation: Uuid,
-    user: Uuid,
-    kept: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    user: UserId,
+    kept: SessionId,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE sessions SET revoked_at = $4
         WHERE organisation_id = $1 AND user_id = $2 AND family_id <> $3 AND revoked_at IS NULL";
@@ -108,18 +109,18 @@ pub async fn end_others(
 /// A session as its person sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
-    pub family: Uuid,
-    pub began_at: i64,
-    pub seen_at: i64,
+    pub family: SessionId,
+    pub began_at: Timestamp,
+    pub seen_at: Timestamp,
     pub client: Option<String>,
 }
 
 /// The active sessions of a person, the latest first.
 pub async fn of_user(
     tx: &mut Tx,
-    organisation: Uuid,
-    user: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    user: UserId,
+    now: Timestamp,
 ) -> Result<Vec<Standing>, StoreError> {
     const SQL: &str = "SELECT s.family_id AS family, MIN(s.created_at) AS began_at,
             MAX(s.created_at) AS seen_at, MAX(s.client) AS client
@@ -136,9 +137,9 @@ pub async fn of_user(
 /// The role and generation of a person, if the family is still active.
 pub async fn standing(
     tx: &mut Tx,
-    organisation: Uuid,
-    user: Uuid,
-    family: Uuid,
+    organisation: OrganisationId,
+    user: UserId,
+    family: SessionId,
 ) -> Result<Option<(Role, i64)>, StoreError> {
     const SQL: &str = "SELECT role, generation FROM users
         WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL AND EXISTS (SELECT 1 FROM sessions

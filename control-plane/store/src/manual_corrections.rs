@@ -2,11 +2,12 @@
 
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text, listed_id, rows_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{CorrectionId, MonitorId, OrganisationId, UserId};
 use hyperverge_control_core::notification::Labels;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::ManualCorrection;
 use serde_json::json;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// A correction, with the selection of its request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,8 +16,8 @@ pub struct StoredCorrection {
     pub monitors: Vec<String>,
     pub labels: Labels,
     pub monitor_count: i64,
-    pub created_by: Uuid,
-    pub created_at: i64,
+    pub created_by: UserId,
+    pub created_at: Timestamp,
 }
 
 pub const CORRECTIONS: Table<StoredCorrection> = Table {
@@ -43,9 +44,9 @@ pub const CORRECTIONS: Table<StoredCorrection> = Table {
 /// Applies a correction to these monitors.
 pub async fn attach(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     correction: &ManualCorrection,
-    monitors: &[Uuid],
+    monitors: &[MonitorId],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$4", [id uuid],
         "INSERT INTO corrected_monitors (organisation_id, monitor_id, correction_id, ends_at)
@@ -56,7 +57,11 @@ pub async fn attach(
         .map(drop)
 }
 
-pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: CorrectionId,
+) -> Result<(), StoreError> {
     for sql in [
         "DELETE FROM manual_corrections WHERE organisation_id = $1 AND id = $2",
         "DELETE FROM corrected_monitors WHERE organisation_id = $1 AND correction_id = $2",
@@ -70,10 +75,10 @@ pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), Sto
 /// the labels that they select.
 pub(super) async fn of_monitors(
     tx: &mut Tx,
-    organisation: Uuid,
-    monitors: Vec<Uuid>,
-    range: &Range<i64>,
-) -> Result<Vec<(Uuid, ManualCorrection, Labels)>, StoreError> {
+    organisation: OrganisationId,
+    monitors: Vec<MonitorId>,
+    range: &Range<Timestamp>,
+) -> Result<Vec<(MonitorId, ManualCorrection, Labels)>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.monitor_id, c.id, c.kind, c.starts_at, c.ends_at, c.reason, c.labels
         FROM corrected_monitors m CROSS JOIN manual_corrections c
         WHERE m.organisation_id = $1 AND c.organisation_id = $1 AND c.id = m.correction_id
@@ -89,7 +94,9 @@ fn read(row: &Row) -> Result<ManualCorrection, StoreError> {
 }
 
 impl Record for StoredCorrection {
-    fn id(&self) -> Uuid {
+    type Id = CorrectionId;
+
+    fn id(&self) -> CorrectionId {
         self.correction.id
     }
 
@@ -97,7 +104,7 @@ impl Record for StoredCorrection {
         1
     }
 
-    fn revise(&mut self, _: i64) {}
+    fn revise(&mut self, _: Timestamp) {}
 
     fn values(&self) -> Result<Vec<Value>, StoreError> {
         let ManualCorrection { id, kind, time, reason } = &self.correction;

@@ -2,10 +2,11 @@
 
 use super::{Dialect, StoreError, Tx};
 use crate::{from_row, limits, params};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::coverage::Identity;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// Leaves out revisions that changed neither name nor labels. At the limit, the monitors with the
 /// most changes lose their oldest ones.
@@ -37,10 +38,10 @@ macro_rules! select {
 /// The names and labels of these monitors within `range`, in order.
 pub async fn identities(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: Vec<Uuid>,
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, Vec<Identity>>, StoreError> {
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<MonitorId, Vec<Identity>>, StoreError> {
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!("r.open_spec", "IN (SELECT unhex(value) FROM json_each($4))"),
         // PostgreSQL refuses JSON with a NUL, which a check may send. Names and labels have none.
@@ -49,7 +50,7 @@ pub async fn identities(
         }
     };
     let values = params![organisation, range.start, range.end, ids, limits::PAST_IDENTITIES];
-    let mut found: BTreeMap<Uuid, Vec<Identity>> = BTreeMap::new();
+    let mut found: BTreeMap<MonitorId, Vec<Identity>> = BTreeMap::new();
     for row in tx.fetch_all(sql, values).await?.iter().rev() {
         let identity = from_row!(row => Identity { get: since, name; json: labels; });
         found.entry(row.get("monitor_id")?).or_default().push(identity);

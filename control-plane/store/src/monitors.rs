@@ -7,11 +7,12 @@ use super::specs::{self, Stored};
 use super::{Row, StoreError, Tx, assignments, listed_bytes, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::FleetMonitor;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How many of the newest deleted monitors are searched for a name.
 const DELETED_MONITORS: i64 = 10_000;
@@ -19,15 +20,15 @@ const DELETED_MONITORS: i64 = 10_000;
 /// A stored monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Monitor {
-    pub id: Uuid,
+    pub id: MonitorId,
     /// Starts at 1. Each change raises it.
     pub revision: i64,
     /// The specification with a marker in place of each secret.
     pub spec: MonitorSpec,
     /// The complete specification, encrypted; `None` if it has no secrets.
     pub sealed_spec: Option<Vec<u8>>,
-    pub created_at: i64,
-    pub updated_at: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
     pub verdict: String,
     /// `None` while nothing fails.
     pub scope: Option<String>,
@@ -37,7 +38,11 @@ pub struct Monitor {
 
 impl Monitor {
     /// The specification with its secrets.
-    pub fn whole_spec(&self, keys: &Keys, organisation: Uuid) -> Result<MonitorSpec, StoreError> {
+    pub fn whole_spec(
+        &self,
+        keys: &Keys,
+        organisation: OrganisationId,
+    ) -> Result<MonitorSpec, StoreError> {
         let Some(sealed) = &self.sealed_spec else { return Ok(self.spec.clone()) };
         let json = specs::whole(keys, organisation, self.id, "", Some(sealed))?;
         serde_json::from_str(&json)
@@ -62,7 +67,7 @@ macro_rules! select {
 
 /// A new revision of a monitor.
 struct Revision {
-    monitor_id: Uuid,
+    monitor_id: MonitorId,
     number: i64,
     open: String,
     filled: Option<Vec<u8>>,
@@ -71,10 +76,10 @@ struct Revision {
 /// Stores revisions, and has their monitors planned.
 async fn add_revisions(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     revisions: Vec<Revision>,
     are_deleted: bool,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [id uuid, revision bigint, spec text, filled bytea],
         "INSERT INTO monitor_revisions
@@ -93,10 +98,10 @@ async fn add_revisions(
 pub async fn insert(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: MonitorId,
     spec: &MonitorSpec,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     insert_all(tx, keys, organisation, &[(id, spec)], now).await
 }
@@ -105,9 +110,9 @@ pub async fn insert(
 pub async fn insert_all(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
-    monitors: &[(Uuid, &MonitorSpec)],
-    now: i64,
+    organisation: OrganisationId,
+    monitors: &[(MonitorId, &MonitorSpec)],
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
         "INSERT INTO monitors (organisation_id, id, name, revision, open_spec, sealed_spec,
@@ -133,7 +138,11 @@ pub async fn insert_all(
 }
 
 /// One monitor.
-pub async fn get(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Monitor>, StoreError> {
+pub async fn get(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: MonitorId,
+) -> Result<Option<Monitor>, StoreError> {
     const SQL: &str = select!("m.id = $2");
     let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
     row.map(|row| read(&row)).transpose()
@@ -142,7 +151,7 @@ pub async fn get(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Mon
 /// The monitor with this name.
 pub async fn by_name(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     name: &str,
 ) -> Result<Option<Monitor>, StoreError> {
     const SQL: &str = select!("m.name = $2");
@@ -153,8 +162,8 @@ pub async fn by_name(
 /// Locks a monitor until the commit, so that nobody else changes it after it was read.
 pub async fn lock(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: MonitorId,
 ) -> Result<Option<Monitor>, StoreError> {
     if lock_all(tx, organisation, vec![id]).await?.is_empty() {
         return Ok(None);
@@ -165,9 +174,9 @@ pub async fn lock(
 /// Locks these monitors in the order of their ids. Returns id and name of those that exist.
 pub async fn lock_all(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+) -> Result<Vec<(MonitorId, String)>, StoreError> {
     let plain = crate::among!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let locking = crate::among!(tx, "SELECT id, name FROM monitors
@@ -179,7 +188,7 @@ pub async fn lock_all(
 /// A page of monitors by name, after `after`.
 pub async fn page(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     after: &str,
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
@@ -191,8 +200,8 @@ pub async fn page(
 /// The monitors with these ids, by name.
 pub async fn these(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: Vec<Uuid>,
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
 ) -> Result<Vec<Monitor>, StoreError> {
     // With the plain name, SQLite would read all monitors in the order of its index. With joins,
     // PostgreSQL would read all states for each monitor until it has statistics of a large apply.
@@ -209,27 +218,27 @@ pub async fn these(
 /// The ids and names of the monitors that name a region, by name.
 pub async fn naming_region(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     region: &str,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+) -> Result<Vec<(MonitorId, String)>, StoreError> {
     naming(tx, organisation, region, |spec| &spec.regions).await
 }
 
 /// The ids and names of the monitors that notify a channel, by name.
 pub async fn naming_channel(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     channel: &str,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+) -> Result<Vec<(MonitorId, String)>, StoreError> {
     naming(tx, organisation, channel, |spec| &spec.notify).await
 }
 
 async fn naming(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     wanted: &str,
     list: fn(&MonitorSpec) -> &Vec<String>,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+) -> Result<Vec<(MonitorId, String)>, StoreError> {
     // LIKE finds candidates, and the specification decides, because a label may have the same text.
     // A name has no character that LIKE treats as a pattern.
     const SQL: &str = "SELECT id, name, open_spec FROM monitors
@@ -245,21 +254,29 @@ async fn naming(
 }
 
 /// Whether the monitor exists or existed.
-pub async fn existed(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<bool, StoreError> {
+pub async fn existed(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: MonitorId,
+) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT revision FROM monitor_revisions
         WHERE organisation_id = $1 AND monitor_id = $2 LIMIT 1";
     Ok(tx.fetch_optional(SQL, params![organisation, id]).await?.is_some())
 }
 
 /// How many monitors an organisation has.
-pub async fn count(tx: &mut Tx, organisation: Uuid) -> Result<i64, StoreError> {
+pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS monitors FROM monitors WHERE organisation_id = $1";
     let row = tx.fetch_optional(SQL, params![organisation]).await?;
     row.map_or(Ok(0), |row| row.get("monitors"))
 }
 
 /// How many monitors follow this one, itself included, in the order of organisations and ids.
-pub async fn count_from(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<i64, StoreError> {
+pub async fn count_from(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: MonitorId,
+) -> Result<i64, StoreError> {
     const SQL: &str =
         "SELECT COUNT(*) AS monitors FROM monitors WHERE (organisation_id, id) >= ($1, $2)";
     let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
@@ -271,11 +288,11 @@ pub async fn count_from(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<i64
 pub async fn replace(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: MonitorId,
     revision: i64,
     spec: &MonitorSpec,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE monitors
         SET name = $3, revision = $4, open_spec = $5, sealed_spec = $6, enabled = $7,
@@ -304,9 +321,9 @@ pub async fn replace(
 /// can still look them up.
 pub async fn delete(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     monitor: &Monitor,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     delete_all(tx, organisation, std::slice::from_ref(monitor), now).await
 }
@@ -314,11 +331,11 @@ pub async fn delete(
 /// Like [`delete`], for any number.
 pub async fn delete_all(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     monitors: &[Monitor],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
-    let ids: Vec<Uuid> = monitors.iter().map(|monitor| monitor.id).collect();
+    let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.id).collect();
     for sql in [
         crate::among!(tx, "DELETE FROM monitors
             WHERE organisation_id = $1 AND id ", uuids "$2", ""),
@@ -349,9 +366,9 @@ pub async fn delete_all(
 /// can read is left out, so that it does not block notifications.
 pub async fn newest_specs(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, MonitorSpec>, StoreError> {
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, MonitorSpec>, StoreError> {
     let sql = crate::among!(tx, "SELECT r.monitor_id, r.open_spec FROM monitor_revisions r
         WHERE r.organisation_id = $1 AND r.revision = (SELECT MAX(n.revision)
                 FROM monitor_revisions n WHERE n.organisation_id = r.organisation_id
@@ -370,9 +387,9 @@ pub async fn newest_specs(
 /// The ids of the monitors with these names.
 pub async fn ids_of(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     names: Vec<String>,
-) -> Result<BTreeMap<String, Uuid>, StoreError> {
+) -> Result<BTreeMap<String, MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND name ", texts "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, names]).await?;
@@ -382,9 +399,9 @@ pub async fn ids_of(
 /// The id and the revision of these monitors.
 pub async fn revisions_by_name(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<Vec<(String, (Uuid, i64))>, StoreError> {
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+) -> Result<Vec<(String, (MonitorId, i64))>, StoreError> {
     let sql = crate::among!(tx, "SELECT name, id, revision FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let read = |row: &Row| Ok((row.get("name")?, (row.get("id")?, row.get("revision")?)));
@@ -394,10 +411,10 @@ pub async fn revisions_by_name(
 /// The ids of the monitors that were last deleted under these names, at `since` or later.
 pub async fn deleted_ids_of(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     names: &[String],
-    since: i64,
-) -> Result<BTreeMap<String, Uuid>, StoreError> {
+    since: Timestamp,
+) -> Result<BTreeMap<String, MonitorId>, StoreError> {
     const SQL: &str = "SELECT monitor_id, open_spec FROM monitor_revisions
         WHERE organisation_id = $1 AND deleted AND created_at >= $2 ORDER BY created_at DESC LIMIT $3";
     let mut found = BTreeMap::new();
@@ -415,8 +432,8 @@ pub async fn deleted_ids_of(
 /// Every enabled monitor that this version can read.
 pub async fn enabled(
     tx: &mut Tx,
-    organisation: Uuid,
-) -> Result<BTreeMap<Uuid, FleetMonitor>, StoreError> {
+    organisation: OrganisationId,
+) -> Result<BTreeMap<MonitorId, FleetMonitor>, StoreError> {
     let ids = super::samples::all(tx, organisation).await?;
     enabled_of(tx, organisation, ids).await
 }
@@ -424,13 +441,13 @@ pub async fn enabled(
 /// The enabled ones of these monitors.
 pub async fn enabled_of(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, FleetMonitor>, StoreError> {
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, FleetMonitor>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, revision, open_spec FROM monitors
         WHERE organisation_id = $1 AND enabled AND id ", uuids "$2", "");
     let read = |row: &Row| {
-        let (id, revision): (Uuid, i64) = (row.get("id")?, row.get("revision")?);
+        let (id, revision): (MonitorId, i64) = (row.get("id")?, row.get("revision")?);
         Ok(specs::read(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
     };
     Ok(tx.fetch_as(sql, params![organisation, ids], read).await?.into_iter().flatten().collect())

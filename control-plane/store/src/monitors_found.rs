@@ -10,10 +10,11 @@ use super::states::Behind;
 use super::{Row, StoreError, Tx};
 use crate::limits::MONITORS_SEARCHED;
 use crate::params;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// What a monitor must match. `None` and empty fields match every monitor.
 #[derive(Debug, Clone, Default)]
@@ -69,7 +70,7 @@ struct Searched {
 /// A page of the monitors that match, after the name `after`.
 pub async fn page(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     filter: &Filter,
     after: &str,
     limit: i64,
@@ -81,11 +82,11 @@ pub async fn page(
 /// Like [`page`], with only the id and the name of each monitor.
 pub async fn names(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     filter: &Filter,
     after: &str,
     wanted: usize,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+) -> Result<Vec<(MonitorId, String)>, StoreError> {
     const SQL: &str = "SELECT m.id, m.name, m.open_spec, s.verdict
         FROM monitors m JOIN monitor_states s
             ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
@@ -109,7 +110,7 @@ pub async fn names(
         for row in &rows {
             after = row.get("name")?;
             let id = row.get("id")?;
-            let (verdict, _) = behind.shown(id, (row.word("verdict")?, 0));
+            let (verdict, _) = behind.shown(id, (row.word("verdict")?, Timestamp::UNIX_EPOCH));
             let has_state = !is_affected || verdict.as_str() == state;
             if found.len() < wanted && has_state && filter.matches(row, &after, text.as_deref())? {
                 found.push((id, after.clone()));

@@ -2,8 +2,8 @@
 
 use super::{StoreError, Tx};
 use crate::params;
+use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_protocol::names::to_slug;
-use uuid::Uuid;
 
 /// The statements for one kind of resource. `$1` is the organisation.
 #[derive(Debug)]
@@ -52,28 +52,28 @@ fn lower(name: &str) -> String {
 
 impl Names {
     /// The id of the resource with this name.
-    pub async fn id(
+    pub async fn id<I: Id>(
         &self,
         tx: &mut Tx,
-        organisation: Uuid,
+        organisation: OrganisationId,
         name: &str,
-    ) -> Result<Option<Uuid>, StoreError> {
+    ) -> Result<Option<I>, StoreError> {
         // PostgreSQL refuses a text with a zero byte.
         if name.contains(char::is_control) {
             return Ok(None);
         }
         let row = tx.fetch_optional(self.id, params![organisation, (self.normal)(name)]).await?;
-        row.map(|row| row.get("id")).transpose()
+        row.map(|row| row.get("id").map(I::from_uuid)).transpose()
     }
 
     /// The name of the resource with this id.
     pub async fn name(
         &self,
         tx: &mut Tx,
-        organisation: Uuid,
-        id: Uuid,
+        organisation: OrganisationId,
+        id: impl Id,
     ) -> Result<Option<String>, StoreError> {
-        let row = tx.fetch_optional(self.name, params![organisation, id]).await?;
+        let row = tx.fetch_optional(self.name, params![organisation, id.as_uuid()]).await?;
         row.map(|row| row.get("name")).transpose()
     }
 }

@@ -1,13 +1,13 @@
 //! What a notification depends on besides its incident.
 
 use super::{StoreError, Tx, monitors};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::subject::SubjectKind;
-use uuid::Uuid;
 
 /// The target of a monitor, or the last one of a deleted monitor; `None` for another subject.
 pub async fn target(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_id: &str,
 ) -> Result<Option<String>, StoreError> {

@@ -6,15 +6,16 @@ use super::{StoreError, Tx, json_text};
 use crate::limits::OBJECTIVE_STATE_MS;
 use crate::params;
 use hyperverge_api_types::ObjectiveState;
+use hyperverge_control_core::ids::{IncidentId, ObjectiveId, OrganisationId};
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 pub type StoredObjective = Definition<ObjectiveSpec>;
 
 /// The organisations that have an objective, or an open incident of a deleted one.
-pub async fn organisations(tx: &mut Tx) -> Result<Vec<Uuid>, StoreError> {
+pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM objectives
         UNION SELECT organisation_id FROM incidents
             WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'objective'";
@@ -24,10 +25,10 @@ pub async fn organisations(tx: &mut Tx) -> Result<Vec<Uuid>, StoreError> {
 /// The states of these objectives that are fresh, and belong to their present revisions.
 pub async fn states(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     objectives: &[StoredObjective],
-    now: i64,
-) -> Result<BTreeMap<Uuid, ObjectiveState>, StoreError> {
+    now: Timestamp,
+) -> Result<BTreeMap<ObjectiveId, ObjectiveState>, StoreError> {
     let sql = crate::among!(tx, "SELECT o.id, s.state FROM objectives o JOIN objective_states s
             ON s.organisation_id = o.organisation_id AND s.objective_id = o.id AND s.revision = o.revision
         WHERE o.organisation_id = $1 AND s.calculated_at > $2 AND o.id ", uuids "$3", "");
@@ -38,7 +39,7 @@ pub async fn states(
 
 pub async fn save_state(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     objective: &StoredObjective,
     state: &ObjectiveState,
 ) -> Result<(), StoreError> {
@@ -55,25 +56,27 @@ pub async fn save_state(
 /// The objectives that some of these incidents are about, by subject.
 pub async fn of_incidents(
     tx: &mut Tx,
-    organisation: Uuid,
-    incidents: &BTreeMap<Uuid, Incident>,
+    organisation: OrganisationId,
+    incidents: &BTreeMap<IncidentId, Incident>,
 ) -> Result<BTreeMap<String, ObjectiveSpec>, StoreError> {
     let about_one = incidents.values().filter(|it| it.subject_kind == SubjectKind::Objective);
-    let ids: Vec<Uuid> = about_one.filter_map(|it| it.subject_id.parse().ok()).collect();
+    let ids: Vec<ObjectiveId> = about_one.filter_map(|it| it.subject_id.parse().ok()).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
     let sql = crate::among!(tx, "SELECT * FROM objectives WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
-    rows.iter().map(|row| definitions::read(row).map(|it| (it.id.to_string(), it.spec))).collect()
+    rows.iter()
+        .map(|row| definitions::read::<ObjectiveSpec>(row).map(|it| (it.id.to_string(), it.spec)))
+        .collect()
 }
 
 /// The ids and names of the objectives that notify this channel.
 pub async fn naming_channel(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     channel: &str,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+) -> Result<Vec<(ObjectiveId, String)>, StoreError> {
     let found: Vec<StoredObjective> = definitions::find(tx, organisation, Some(channel)).await?;
     let naming = found.into_iter().filter(|it| it.spec.notify.iter().any(|name| name == channel));
     Ok(naming.map(|it| (it.id, it.spec.name)).collect())

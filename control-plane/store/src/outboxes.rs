@@ -2,6 +2,7 @@
 
 use super::{Row, StoreError, Tx};
 use crate::params;
+use hyperverge_control_core::time::Timestamp;
 
 /// A table with messages that wait.
 #[derive(Debug)]
@@ -63,7 +64,7 @@ pub struct Unsent {
     pub subject: String,
     /// Its channel and recipient; `None` if there was no delivery yet.
     pub to: Option<(String, String)>,
-    pub created_at: i64,
+    pub created_at: Timestamp,
 }
 
 /// The messages of all outboxes, the oldest first.
@@ -77,7 +78,7 @@ pub async fn waiting(tx: &mut Tx) -> Result<Vec<Unsent>, StoreError> {
 }
 
 /// Ends every message that waits. Deliveries become dead letters, which only people resend.
-pub async fn end_all(tx: &mut Tx, why: &str, now: i64) -> Result<(), StoreError> {
+pub async fn end_all(tx: &mut Tx, why: &str, now: Timestamp) -> Result<(), StoreError> {
     const FOR_GOOD: &str =
         "UPDATE deliveries SET revivals = 0 WHERE state = 'dead' AND revivals > 0";
     for outbox in &OUTBOXES {

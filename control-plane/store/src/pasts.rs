@@ -6,22 +6,23 @@ use super::{
 };
 use crate::limits::IDENTITIES_READ;
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::selection::KnownMonitor;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::{MonitorPast, OutageIncident};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// The past of these monitors within `range`, as far as results show it. One that has none may be
 /// missing.
 pub async fn read(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: &[Uuid],
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, MonitorPast>, StoreError> {
-    let mut pasts: BTreeMap<Uuid, MonitorPast> = BTreeMap::new();
+    organisation: OrganisationId,
+    ids: &[MonitorId],
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<MonitorId, MonitorPast>, StoreError> {
+    let mut pasts: BTreeMap<MonitorId, MonitorPast> = BTreeMap::new();
     let mut marks = record::completeness(tx, organisation, ids).await?;
     for (id, changes) in uptime::changes(tx, organisation, ids.to_vec(), range).await? {
         pasts.entry(id).or_default().record =
@@ -37,7 +38,7 @@ pub async fn read(
     let identities = match since {
         Some(since) => {
             let ids = labelled.map(|(id, ..)| *id).collect();
-            monitor_names::identities(tx, organisation, ids, &(since..i64::MAX)).await?
+            monitor_names::identities(tx, organisation, ids, &(since..Timestamp::MAX)).await?
         }
         None => BTreeMap::new(),
     };
@@ -55,8 +56,8 @@ pub async fn read(
 /// Every monitor that has existed at `since` or later, with its names and labels from then on.
 pub async fn known(
     tx: &mut Tx,
-    organisation: Uuid,
-    since: i64,
+    organisation: OrganisationId,
+    since: Timestamp,
 ) -> Result<Vec<KnownMonitor>, StoreError> {
     const SQL: &str = "SELECT monitor_id, created_at AS deleted_at FROM monitor_revisions
             WHERE organisation_id = $1 AND deleted AND created_at >= $2
@@ -69,7 +70,7 @@ pub async fn known(
     for some in known.chunks_mut(IDENTITIES_READ) {
         let ids = some.iter().map(|it| it.id).collect();
         let mut found =
-            monitor_names::identities(tx, organisation, ids, &(since..i64::MAX)).await?;
+            monitor_names::identities(tx, organisation, ids, &(since..Timestamp::MAX)).await?;
         some.iter_mut().for_each(|it| it.identities = found.remove(&it.id).unwrap_or_default());
     }
     Ok(known)
@@ -78,10 +79,10 @@ pub async fn known(
 /// The specifications that these monitors had just before `until`.
 pub async fn specs_before(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: &[Uuid],
-    until: i64,
-) -> Result<BTreeMap<Uuid, MonitorSpec>, StoreError> {
+    organisation: OrganisationId,
+    ids: &[MonitorId],
+    until: Timestamp,
+) -> Result<BTreeMap<MonitorId, MonitorSpec>, StoreError> {
     let sql = crate::among!(tx, "SELECT r.monitor_id, r.open_spec FROM (
             SELECT monitor_id, MAX(revision) AS revision FROM monitor_revisions
             WHERE organisation_id = $1 AND created_at < $2 AND monitor_id ", uuids "$3",
@@ -95,10 +96,10 @@ pub async fn specs_before(
 /// The incidents that touch `range` and in which these monitors were down, the oldest first.
 pub async fn outage_incidents(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: &[Uuid],
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, Vec<OutageIncident>>, StoreError> {
+    organisation: OrganisationId,
+    ids: &[MonitorId],
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<MonitorId, Vec<OutageIncident>>, StoreError> {
     // `+ 0` keeps SQLite from reading all incidents of the organisation by their starts.
     let sql = crate::among!(tx, "SELECT i.id, i.subject_id, i.started_at, i.acknowledged_at, i.cause, i.details,
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
@@ -111,10 +112,11 @@ pub async fn outage_incidents(
             AND EXISTS (SELECT 1 FROM incident_events e
                 WHERE e.organisation_id = $1 AND e.incident_id = i.id AND e.verdict = 'down')
             AND i.subject_id ", texts "$4", " ORDER BY i.subject_id, i.id");
-    let subjects = Vec::from_iter(ids.iter().map(Uuid::to_string));
-    let mut found: BTreeMap<Uuid, Vec<OutageIncident>> = BTreeMap::new();
+    let subjects = Vec::from_iter(ids.iter().map(MonitorId::to_string));
+    let mut found: BTreeMap<MonitorId, Vec<OutageIncident>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation, range.start, range.end, subjects]).await? {
-        let time = row.get("started_at")?..row.get::<Option<i64>>("ended_at")?.unwrap_or(i64::MAX);
+        let time = row.get("started_at")?
+            ..row.get::<Option<Timestamp>>("ended_at")?.unwrap_or(Timestamp::MAX);
         let is_unrecovered = incidents::details(row)?.end.is_some_and(|end| end.reason.is_some());
         found.entry(row.word("subject_id")?).or_default().push(from_row!(row => OutageIncident {
             get: id, acknowledged_at, cause, is_notified, is_open;

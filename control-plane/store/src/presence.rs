@@ -3,19 +3,25 @@
 use super::{Row, StoreError, Tx, leases};
 use crate::{from_row, params};
 use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::liveness::{self, Listener, PAUSE_MS};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// How many rows are read. Each start of a process adds one, and so does each pause.
 const RUNS: i64 = 10_000;
 /// How far back it matters since when gateways are running, ms.
-const RECENT_MS: i64 = 86_400_000;
+const RECENT_MS: TimeDelta = TimeDelta::from_days(1);
 const DELAY: &str = "delayed_heartbeats";
 
 /// Stores that this run of a service works at `now`. After a pause, or if the clock was set back,
 /// its time starts again. Then this returns when any run of the service was last heard.
-pub async fn hear(tx: &mut Tx, role: Role, run: Uuid, now: i64) -> Result<Option<i64>, StoreError> {
+pub async fn hear(
+    tx: &mut Tx,
+    role: Role,
+    run: ProcessId,
+    now: Timestamp,
+) -> Result<Option<Timestamp>, StoreError> {
     const GO_ON: &str = "UPDATE presence SET heard_at = $3
         WHERE role = $1 AND run = $2 AND heard_at BETWEEN $3 - $4 AND $3";
     const LAST: &str =
@@ -36,14 +42,18 @@ pub async fn note_delay(tx: &mut Tx) -> Result<(), StoreError> {
 }
 
 /// The later of `since` and the last delay of heartbeats.
-pub async fn undelayed_since(tx: &mut Tx, since: i64, now: i64) -> Result<i64, StoreError> {
+pub async fn undelayed_since(
+    tx: &mut Tx,
+    since: Timestamp,
+    now: Timestamp,
+) -> Result<Timestamp, StoreError> {
     // A time in the future comes from before the clock was set back.
     let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + PAUSE_MS);
     Ok(delayed_at.map_or(since, |at| at.min(now).max(since)))
 }
 
 /// The recent runs of gateways.
-pub async fn listeners(tx: &mut Tx, now: i64) -> Result<Vec<Listener>, StoreError> {
+pub async fn listeners(tx: &mut Tx, now: Timestamp) -> Result<Vec<Listener>, StoreError> {
     runs(tx, Role::Gateway, now - RECENT_MS).await
 }
 
@@ -51,15 +61,19 @@ pub async fn listeners(tx: &mut Tx, now: i64) -> Result<Vec<Listener>, StoreErro
 pub async fn absences(
     tx: &mut Tx,
     role: Role,
-    since: i64,
-    now: i64,
-) -> Result<Vec<Range<i64>>, StoreError> {
+    since: Timestamp,
+    now: Timestamp,
+) -> Result<Vec<Range<Timestamp>>, StoreError> {
     Ok(liveness::absences(&runs(tx, role, since).await?, now))
 }
 
 /// When gateways returned from an absence, if that was after `since`. While they are away, the
 /// control plane has only just started if the API has.
-pub async fn returned_at(tx: &mut Tx, since: i64, now: i64) -> Result<Option<i64>, StoreError> {
+pub async fn returned_at(
+    tx: &mut Tx,
+    since: Timestamp,
+    now: Timestamp,
+) -> Result<Option<Timestamp>, StoreError> {
     let mut last = absences(tx, Role::Gateway, since, now).await?.pop();
     if last.as_ref().is_some_and(|absence| absence.end == now) {
         last = absences(tx, Role::Api, since, now).await?.pop();
@@ -68,7 +82,7 @@ pub async fn returned_at(tx: &mut Tx, since: i64, now: i64) -> Result<Option<i64
 }
 
 /// The runs that ended after `since`, and the one before them.
-async fn runs(tx: &mut Tx, role: Role, since: i64) -> Result<Vec<Listener>, StoreError> {
+async fn runs(tx: &mut Tx, role: Role, since: Timestamp) -> Result<Vec<Listener>, StoreError> {
     const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=
             COALESCE((SELECT MAX(heard_at) FROM presence WHERE role = $1 AND heard_at < $2), 0)
         ORDER BY heard_at DESC LIMIT $3";

@@ -2,11 +2,12 @@
 
 use super::{StoreError, Tx};
 use crate::params;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::watchdog::{LATE_MS, Pulse};
-use uuid::Uuid;
 
 /// Reads the state at `now`. The process checks its own outbox itself.
-pub async fn read(tx: &mut Tx, now: i64) -> Result<Pulse, StoreError> {
+pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<Pulse, StoreError> {
     const SQL: &str = "SELECT
             (SELECT MAX(held_until) FROM leases
                 WHERE organisation_id = $1 AND name = 'liveness') AS scheduled_until,
@@ -16,21 +17,21 @@ pub async fn read(tx: &mut Tx, now: i64) -> Result<Pulse, StoreError> {
                 WHERE state = 'enrolled' AND EXISTS (SELECT 1 FROM assignments
                     WHERE organisation_id = a.organisation_id AND agent_id = a.id
                         AND ended_at IS NULL)) AS reported_through";
-    let values = params![Uuid::nil(), now, LATE_MS];
+    let values = params![OrganisationId::nil(), now, LATE_MS];
     let Some(row) = tx.fetch_optional(SQL, values).await? else { return Ok(Pulse::default()) };
-    let until: Option<i64> = row.get("scheduled_until")?;
-    let through: Option<i64> = row.get("reported_through")?;
+    let until: Option<Timestamp> = row.get("scheduled_until")?;
+    let through: Option<Timestamp> = row.get("reported_through")?;
     Ok(Pulse {
         is_scheduled: until.is_some_and(|until| until > now),
         overdue: row.get("overdue")?,
         results_age_ms: through.map(|through| now - through),
-        outbox_age_ms: 0,
+        outbox_age_ms: TimeDelta::ZERO,
         reaches_nobody: reaches_nobody(tx, now).await?,
     })
 }
 
 /// A dead letter counts while its channel still fails, or is disabled during its incident.
-async fn reaches_nobody(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+async fn reaches_nobody(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const ACCEPTED: &str = "SELECT settled_at FROM deliveries
         WHERE settled_at IS NOT NULL AND state = 'delivered' ORDER BY settled_at DESC LIMIT 1";
     const FAILING: &str = "SELECT 1 AS found FROM channels c CROSS JOIN deliveries d
@@ -41,6 +42,7 @@ async fn reaches_nobody(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
                 WHERE i.organisation_id = d.organisation_id AND i.id = d.incident_id AND i.resolved_at IS NULL))
         LIMIT 1";
     let accepted = tx.fetch_optional(ACCEPTED, params![]).await?;
-    let accepted_at: i64 = accepted.map_or(Ok(0), |row| row.get("settled_at"))?;
+    let accepted_at: Timestamp =
+        accepted.map_or(Ok(Timestamp::UNIX_EPOCH), |row| row.get("settled_at"))?;
     Ok(tx.fetch_optional(FAILING, params![accepted_at, now - LATE_MS]).await?.is_some())
 }

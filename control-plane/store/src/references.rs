@@ -7,9 +7,10 @@ use super::status_pages::{STATUS_PAGES, StoredPage};
 use super::suppressions::{SILENCES, StoredSuppression};
 use super::{StoreError, Tx, specs};
 use crate::{limits, params};
+use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Stands for every name.
 const ANY_NAME: &str = "%";
@@ -24,9 +25,9 @@ pub struct Candidates {
 /// The rows that may name the monitor `name`, or without a name, any monitor.
 pub async fn candidates(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     name: Option<&str>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Candidates, StoreError> {
     const PAGES: &str = "SELECT * FROM status_pages
         WHERE organisation_id = $1 AND parts LIKE $2 ORDER BY id LIMIT $3";
@@ -46,9 +47,9 @@ pub async fn candidates(
 /// The other monitors that depend on the one with this name, as id and name, by name.
 pub async fn dependents(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     monitor: &str,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+) -> Result<Vec<(MonitorId, String)>, StoreError> {
     const SQL: &str = "SELECT id, open_spec FROM monitors
         WHERE organisation_id = $1 AND name <> $2 AND open_spec LIKE $3 ORDER BY name";
     let mut found = Vec::new();
@@ -64,7 +65,7 @@ pub async fn dependents(
 /// The `depends_on` of each monitor that has one, by name.
 pub async fn parents(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
 ) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
     const SQL: &str =
         "SELECT open_spec FROM monitors WHERE organisation_id = $1 AND open_spec LIKE $2";
@@ -75,7 +76,11 @@ pub async fn parents(
 /// Keeps these monitors from being renamed or deleted until the commit, because a rename cannot see
 /// a reference that is not committed. Pass only new references: a rename locks the rows of stored
 /// ones, and the two would wait for each other.
-pub async fn hold(tx: &mut Tx, organisation: Uuid, names: Vec<String>) -> Result<(), StoreError> {
+pub async fn hold(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    names: Vec<String>,
+) -> Result<(), StoreError> {
     const PLAIN: &str = "SELECT id FROM monitors
         WHERE organisation_id = $1 AND name IN (SELECT value FROM json_each($2))";
     const LOCKING: &str = "SELECT id FROM monitors
@@ -91,8 +96,8 @@ pub async fn hold(tx: &mut Tx, organisation: Uuid, names: Vec<String>) -> Result
 /// Lock the monitor's state first.
 pub async fn rename_open_incidents(
     tx: &mut Tx,
-    organisation: Uuid,
-    monitor: Uuid,
+    organisation: OrganisationId,
+    monitor: MonitorId,
     (from, to): (&str, &str),
 ) -> Result<(), StoreError> {
     // A summary begins with the name.
@@ -116,8 +121,8 @@ pub(super) fn pattern(name: &str) -> String {
 /// Gives the present name of an objective or a channel to its open incident.
 pub async fn rename_subject(
     tx: &mut Tx,
-    organisation: Uuid,
-    (kind, id): (SubjectKind, Uuid),
+    organisation: OrganisationId,
+    (kind, id): (SubjectKind, impl Id),
     name: &str,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE incidents SET subject_name = $4

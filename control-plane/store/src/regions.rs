@@ -5,19 +5,20 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
-use uuid::Uuid;
+use hyperverge_control_core::ids::{OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 
 /// A region.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Region {
-    pub id: Uuid,
+    pub id: RegionId,
     /// Unique in the organisation.
     pub name: String,
-    pub created_at: i64,
+    pub created_at: Timestamp,
     /// When its first agent enrolled. A monitor with the regions `["*"]` uses all regions that have
     /// had an agent.
-    pub first_agent_at: Option<i64>,
-    pub retired_at: Option<i64>,
+    pub first_agent_at: Option<Timestamp>,
+    pub retired_at: Option<Timestamp>,
     /// `["*"]` leaves it out.
     pub is_private: bool,
     /// Agents that are not revoked.
@@ -39,10 +40,10 @@ macro_rules! select {
 /// Stores a new region. Returns [`StoreError::Conflict`] if the name is taken.
 pub async fn insert(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: RegionId,
     name: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO regions
             (organisation_id, id, name, created_at, first_agent_at, retired_at)
@@ -51,7 +52,7 @@ pub async fn insert(
 }
 
 /// The names of all regions that are not retired, in order.
-pub async fn names(tx: &mut Tx, organisation: Uuid) -> Result<Vec<String>, StoreError> {
+pub async fn names(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<String>, StoreError> {
     const SQL: &str = "SELECT name FROM regions WHERE organisation_id = $1 AND retired_at IS NULL";
     let rows = tx.fetch_all(SQL, params![organisation]).await?;
     let mut names: Vec<String> =
@@ -64,10 +65,10 @@ pub async fn names(tx: &mut Tx, organisation: Uuid) -> Result<Vec<String>, Store
 /// Stores a region unless its name exists. Returns the stored one.
 pub async fn ensure(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: RegionId,
     name: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Option<Region>, StoreError> {
     const SQL: &str = "INSERT INTO regions
             (organisation_id, id, name, created_at, first_agent_at, retired_at)
@@ -79,7 +80,7 @@ pub async fn ensure(
 /// The region with this name, retired or not.
 pub async fn by_name(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     name: &str,
 ) -> Result<Option<Region>, StoreError> {
     const SQL: &str = select!("r.name = $2");
@@ -88,7 +89,11 @@ pub async fn by_name(
 }
 
 /// One region, retired or not.
-pub async fn get(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Region>, StoreError> {
+pub async fn get(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: RegionId,
+) -> Result<Option<Region>, StoreError> {
     const SQL: &str = select!("r.id = $2");
     let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
     row.map(|row| read(&row)).transpose()
@@ -97,7 +102,7 @@ pub async fn get(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Reg
 /// A page of the regions that are not retired, by name.
 pub async fn page(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     after: &str,
     limit: i64,
 ) -> Result<Vec<Region>, StoreError> {
@@ -107,7 +112,7 @@ pub async fn page(
 }
 
 /// How many regions an organisation has, without retired ones.
-pub async fn count(tx: &mut Tx, organisation: Uuid) -> Result<i64, StoreError> {
+pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS regions FROM regions
         WHERE organisation_id = $1 AND retired_at IS NULL";
     let row = tx.fetch_optional(SQL, params![organisation]).await?;
@@ -117,16 +122,20 @@ pub async fn count(tx: &mut Tx, organisation: Uuid) -> Result<i64, StoreError> {
 /// Retires a region, or brings it back (`None`).
 pub async fn set_retired(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
-    retired_at: Option<i64>,
+    organisation: OrganisationId,
+    id: RegionId,
+    retired_at: Option<Timestamp>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE regions SET retired_at = $3 WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, id, retired_at]).await.map(drop)
 }
 
 /// One region, locked until the commit.
-pub async fn lock(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Region>, StoreError> {
+pub async fn lock(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: RegionId,
+) -> Result<Option<Region>, StoreError> {
     const SQL: &str = "UPDATE regions SET id = id WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, id]).await?;
     get(tx, organisation, id).await
@@ -135,10 +144,10 @@ pub async fn lock(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Re
 /// Renames a region, also in open incidents, which compare regions by name.
 pub async fn rename(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     region: &Region,
     to: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const REGION: &str = "UPDATE regions SET name = $3 WHERE organisation_id = $1 AND id = $2";
     const FORMER: &str =
@@ -161,12 +170,15 @@ pub async fn rename(
 #[derive(Debug)]
 pub struct FormerName {
     pub name: String,
-    pub until_at: i64,
+    pub until_at: Timestamp,
     pub present: String,
 }
 
 /// The former names of all regions, the oldest first.
-pub async fn former_names(tx: &mut Tx, organisation: Uuid) -> Result<Vec<FormerName>, StoreError> {
+pub async fn former_names(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+) -> Result<Vec<FormerName>, StoreError> {
     const SQL: &str = "SELECT f.name, f.until_at, r.name AS present FROM former_region_names f
         JOIN regions r ON r.organisation_id = f.organisation_id AND r.id = f.region_id
         WHERE f.organisation_id = $1 ORDER BY f.until_at";
@@ -179,10 +191,10 @@ pub async fn former_names(tx: &mut Tx, organisation: Uuid) -> Result<Vec<FormerN
 /// Makes a region private from `now` on, or public.
 pub async fn set_private(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: RegionId,
     is_private: bool,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const PRIVATE: &str = "UPDATE regions SET private_from = $3, private_until = NULL
         WHERE organisation_id = $1 AND id = $2 AND (private_from IS NULL OR private_until IS NOT NULL)";
@@ -193,8 +205,8 @@ pub async fn set_private(
 }
 
 fn read(row: &Row) -> Result<Region, StoreError> {
-    let from: Option<i64> = row.get("private_from")?;
-    let until: Option<i64> = row.get("private_until")?;
+    let from: Option<Timestamp> = row.get("private_from")?;
+    let until: Option<Timestamp> = row.get("private_until")?;
     Ok(from_row!(row => Region {
         get: id, name, created_at, first_agent_at, retired_at, agents;
         .. is_private: from.is_some() && until.is_none(),

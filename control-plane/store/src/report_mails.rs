@@ -3,43 +3,44 @@
 use super::definitions::{self, Definition};
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_api_types::{ReportMail, Timestamp};
+use hyperverge_api_types::{ReportMail, Timestamp as ApiTimestamp};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{DeliveryId, OrganisationId, ReportScheduleId};
 use hyperverge_control_core::report::ScheduleSpec;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::ops::Range;
-use uuid::Uuid;
 
 pub type StoredSchedule = Definition<ScheduleSpec>;
 
 /// A mail that a process has claimed.
 #[derive(Debug, Clone)]
 pub struct QueuedMail {
-    pub organisation_id: Uuid,
-    pub schedule_id: Uuid,
-    pub id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub schedule_id: ReportScheduleId,
+    pub id: DeliveryId,
     pub recipient: String,
-    pub period: Range<i64>,
+    pub period: Range<Timestamp>,
     /// With this one.
     pub attempts: i64,
 }
 
 impl QueuedMail {
     /// When it was queued, ms.
-    pub fn queued_at(&self) -> i64 {
+    pub fn queued_at(&self) -> Timestamp {
         // An id begins with its time.
-        (self.id.as_u64_pair().0 >> 16).cast_signed()
+        Timestamp::from_millis((self.id.as_uuid().as_u64_pair().0 >> 16).cast_signed())
     }
 }
 
 /// Whether a schedule or a mail is due.
-pub async fn any_due(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+pub async fn any_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT id FROM report_schedules WHERE due_at <= $1
         UNION ALL SELECT id FROM report_mails WHERE next_at <= $1 LIMIT 1";
     Ok(tx.fetch_optional(SQL, params![now]).await?.is_some())
 }
 
 /// Queues the next report of one schedule that is due. Returns whether there was one.
-pub async fn queue_due(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+pub async fn queue_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const PLAIN: &str = "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1";
     const LOCKING: &str =
         "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1 FOR UPDATE SKIP LOCKED";
@@ -47,7 +48,8 @@ pub async fn queue_due(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
     let Some(row) = tx.fetch_optional(sql, params![now]).await? else { return Ok(false) };
     let (schedule, organisation): (StoredSchedule, _) =
         (definitions::read(&row)?, row.get("organisation_id")?);
-    let (period, due_at) = schedule.spec.next(row.get::<i64>("due_at")? - 1);
+    let (period, due_at) =
+        schedule.spec.next(row.get::<Timestamp>("due_at")? - TimeDelta::MILLISECOND);
     queue(tx, organisation, &schedule, &period, now).await?;
     plan_next(tx, organisation, &schedule, due_at).await?;
     Ok(true)
@@ -56,9 +58,9 @@ pub async fn queue_due(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
 /// Makes the schedule due at its first time later than `after`.
 pub async fn plan_next(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     schedule: &StoredSchedule,
-    after: i64,
+    after: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "UPDATE report_schedules SET due_at = $3 WHERE organisation_id = $1 AND id = $2";
@@ -69,10 +71,10 @@ pub async fn plan_next(
 /// Queues a mail to each recipient of a locked schedule, in place of earlier ones of that period.
 pub async fn queue(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     schedule: &StoredSchedule,
-    period: &Range<i64>,
-    now: i64,
+    period: &Range<Timestamp>,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const DELETE: &str = "DELETE FROM report_mails WHERE organisation_id = $1 AND schedule_id = $2
         AND (next_at IS NULL OR (from_at = $3 AND until_at = $4))";
@@ -83,14 +85,18 @@ pub async fn queue(
     tx.execute(DELETE, key()).await?;
     for recipient in &schedule.spec.to {
         let mut values = key();
-        values.extend(params![clock::new_id(), recipient, now]);
+        values.extend(params![clock::new_id::<DeliveryId>(), recipient, now]);
         tx.execute(INSERT, values).await?;
     }
     Ok(())
 }
 
 /// Claims the mail that has waited longest. If this process ends, it is due again at `until`.
-pub async fn claim(tx: &mut Tx, now: i64, until: i64) -> Result<Option<QueuedMail>, StoreError> {
+pub async fn claim(
+    tx: &mut Tx,
+    now: Timestamp,
+    until: Timestamp,
+) -> Result<Option<QueuedMail>, StoreError> {
     const SQL: &str = "UPDATE report_mails SET next_at = $2, attempts = attempts + 1
         WHERE next_at <= $1 AND id = (SELECT id FROM report_mails WHERE next_at <= $1
             ORDER BY next_at, id LIMIT 1) RETURNING *";
@@ -102,7 +108,7 @@ pub async fn claim(tx: &mut Tx, now: i64, until: i64) -> Result<Option<QueuedMai
 }
 
 /// Lets a claimed mail wait until `at`. That is no attempt.
-pub async fn postpone(tx: &mut Tx, mail: &QueuedMail, at: i64) -> Result<(), StoreError> {
+pub async fn postpone(tx: &mut Tx, mail: &QueuedMail, at: Timestamp) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE report_mails SET next_at = $4, attempts = attempts - 1
         WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
     tx.execute(SQL, params![mail.organisation_id, mail.schedule_id, mail.id, at]).await.map(drop)
@@ -112,7 +118,7 @@ pub async fn postpone(tx: &mut Tx, mail: &QueuedMail, at: i64) -> Result<(), Sto
 pub async fn finish(
     tx: &mut Tx,
     mail: &QueuedMail,
-    sent: Result<i64, (String, Option<i64>)>,
+    sent: Result<Timestamp, (String, Option<Timestamp>)>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE report_mails SET sent_at = $4, failure = $5, next_at = $6
         WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
@@ -128,15 +134,16 @@ pub async fn finish(
 /// The newest mail to each recipient of a schedule.
 pub async fn newest(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     schedule: &StoredSchedule,
 ) -> Result<Vec<ReportMail>, StoreError> {
     const SQL: &str = "SELECT * FROM report_mails WHERE organisation_id = $1 AND schedule_id = $2 ORDER BY id DESC";
     let read = |row: &Row| {
-        let time = |column| row.get::<Option<i64>>(column).map(|at| at.map(Timestamp));
+        let time =
+            |column| row.get::<Option<Timestamp>>(column).map(|at| at.map(ApiTimestamp::from));
         Ok(from_row!(row => ReportMail {
             get: recipient, failure;
-            .. from: Timestamp(row.get("from_at")?), to: Timestamp(row.get("until_at")?),
+            .. from: ApiTimestamp(row.get("from_at")?), to: ApiTimestamp(row.get("until_at")?),
             sent_at: time("sent_at")?, next_at: time("next_at")?
         }))
     };

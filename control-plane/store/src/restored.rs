@@ -3,15 +3,16 @@
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::liveness::PAUSE_MS;
 use hyperverge_control_core::subject::SubjectKind;
-use uuid::Uuid;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// An open incident that nobody was notified of.
 #[derive(Debug, Clone)]
 pub struct UnnotifiedIncident {
-    pub organisation_id: Uuid,
-    pub id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub id: IncidentId,
     pub subject_kind: SubjectKind,
     pub subject_id: String,
     pub subject_name: String,
@@ -54,7 +55,7 @@ pub async fn unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, StoreErr
 pub async fn unpage(
     tx: &mut Tx,
     unnotified: &UnnotifiedIncident,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const INCIDENT: &str =
         "UPDATE incidents SET paged = FALSE, told_quietly = FALSE, announced_at = NULL
@@ -72,7 +73,7 @@ pub async fn unpage(
 /// Ends sign-ins, links and tokens that may have been used or revoked after the backup. Requests
 /// new assignment sets. Ends the leases and gateways of the processes that ran at the time of
 /// the backup.
-pub async fn forget_the_past(tx: &mut Tx, now: i64) -> Result<(), StoreError> {
+pub async fn forget_the_past(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
     const ENDED: [&str; 2] = [
         "UPDATE sessions SET revoked_at = $1 WHERE revoked_at IS NULL",
         "UPDATE enrollment_tokens SET expires_at = $1 WHERE used < uses AND expires_at > $1",
@@ -88,7 +89,7 @@ pub async fn forget_the_past(tx: &mut Tx, now: i64) -> Result<(), StoreError> {
         tx.execute(sql, params![now]).await?;
     }
     const AWAY: &str = "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
-    tx.execute(AWAY, params![now - PAUSE_MS - 1]).await?;
+    tx.execute(AWAY, params![now - PAUSE_MS - TimeDelta::MILLISECOND]).await?;
     // The provider may refuse a refresh token of the backup, so people get a day to sign in.
     const POSTPONE: &str = "UPDATE identities SET check_at = $1 WHERE check_at IS NOT NULL";
     tx.execute(POSTPONE, params![now + crate::limits::PROVIDER_CHECK_MS]).await?;

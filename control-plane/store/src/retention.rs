@@ -2,6 +2,7 @@
 
 use super::{StoreError, Tx};
 use crate::params;
+use hyperverge_control_core::time::Timestamp;
 
 /// A table whose old rows are deleted. `sql` takes the time before which rows are old (ms), and a
 /// number of rows.
@@ -279,7 +280,7 @@ pub fn table(name: &str) -> Option<&'static RetentionRule> {
 pub async fn forget(
     tx: &mut Tx,
     table: &RetentionRule,
-    before: i64,
+    before: Timestamp,
     rows: i64,
 ) -> Result<u64, StoreError> {
     tx.execute(table.sql, params![before, rows]).await

@@ -3,18 +3,19 @@
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::limits;
 use crate::params;
+use hyperverge_control_core::ids::{OrganisationId, RouteId};
 use hyperverge_control_core::notification::route::Route;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// A stored route.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredRoute {
-    pub id: Uuid,
+    pub id: RouteId,
     pub route: Route,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
-    pub created_at: i64,
-    pub updated_at: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
 }
 
 pub const ROUTES: Table<StoredRoute> = Table {
@@ -33,11 +34,14 @@ pub const ROUTES: Table<StoredRoute> = Table {
 };
 
 /// Every route of the organisation, by name. They decide who is notified.
-pub async fn all(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Route>, StoreError> {
+pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Route>, StoreError> {
     Ok(stored(tx, organisation_id).await?.into_iter().map(|row| row.route).collect())
 }
 
-async fn stored(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<StoredRoute>, StoreError> {
+async fn stored(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<StoredRoute>, StoreError> {
     const SQL: &str = "SELECT * FROM routes WHERE organisation_id = $1 ORDER BY name LIMIT $2";
     tx.fetch_as(SQL, params![organisation_id, limits::ROUTES], read).await
 }
@@ -45,9 +49,9 @@ async fn stored(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<StoredRoute>, 
 /// The ids and names of the routes that name this channel, by name.
 pub async fn naming_channel(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     channel: &str,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+) -> Result<Vec<(RouteId, String)>, StoreError> {
     let naming = stored(tx, organisation_id).await?.into_iter().filter(|row| {
         row.route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
     });
@@ -55,7 +59,11 @@ pub async fn naming_channel(
 }
 
 /// Deletes a route. Returns whether it existed.
-pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<bool, StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    id: RouteId,
+) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM routes WHERE organisation_id = $1 AND id = $2";
     super::alerts::marks::all(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
@@ -78,9 +86,11 @@ fn read(row: &Row) -> Result<StoredRoute, StoreError> {
 }
 
 impl Record for StoredRoute {
+    type Id = RouteId;
+
     const ROUTES_ALERTS: bool = true;
 
-    fn id(&self) -> Uuid {
+    fn id(&self) -> RouteId {
         self.id
     }
 
@@ -88,7 +98,7 @@ impl Record for StoredRoute {
         self.revision
     }
 
-    fn revise(&mut self, now: i64) {
+    fn revise(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }

@@ -3,43 +3,51 @@
 use super::{StoreError, Tx, monitors};
 use crate::limits::{SAMPLED_FAILURES, SAMPLED_MONITORS, SAMPLED_OF_AGENT, UNSAMPLED_MONITORS};
 use crate::params;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// How long a confirmation is recent, ms.
-const RECENT_MS: i64 = 60_000;
+const RECENT_MS: TimeDelta = TimeDelta::from_mins(1);
 
 /// Monitors that are spread evenly over an organisation.
 #[derive(Debug, Clone)]
 pub struct Sample {
-    pub ids: Vec<Uuid>,
+    pub ids: Vec<MonitorId>,
     /// How many monitors each stands for. With 1, the sample has all of them.
     pub weight: u32,
 }
 
 /// Whether the organisation has too many monitors to read all of them.
-pub async fn is_needed(tx: &mut Tx, organisation_id: Uuid) -> Result<bool, StoreError> {
+pub async fn is_needed(tx: &mut Tx, organisation_id: OrganisationId) -> Result<bool, StoreError> {
     Ok(monitors::count(tx, organisation_id).await? > UNSAMPLED_MONITORS)
 }
 
 /// All monitors of a small organisation. Of a large one, each second has another sample.
-pub async fn draw(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<Sample, StoreError> {
+pub async fn draw(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    now: Timestamp,
+) -> Result<Sample, StoreError> {
     let count = monitors::count(tx, organisation_id).await?;
     let weight = if count > UNSAMPLED_MONITORS { count / SAMPLED_MONITORS } else { 1 };
-    let ids = one_in(tx, organisation_id, weight, now / 1_000 % (count + 1)).await?;
+    let ids = one_in(tx, organisation_id, weight, now.as_secs() % (count + 1)).await?;
     Ok(Sample { ids, weight: u32::try_from(weight).unwrap_or(u32::MAX) })
 }
 
 /// All monitors.
-pub async fn all(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Uuid>, StoreError> {
+pub async fn all(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<MonitorId>, StoreError> {
     one_in(tx, organisation_id, 1, 0).await
 }
 
 async fn one_in(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     weight: i64,
     shift: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<MonitorId>, StoreError> {
     // Steps of the golden ratio follow no pattern that generated monitors may have.
     const SQL: &str = "SELECT id FROM (SELECT id, ROW_NUMBER() OVER (ORDER BY id) AS place
             FROM monitors WHERE organisation_id = $1) AS numbered
@@ -51,9 +59,9 @@ async fn one_in(
 /// failures.
 pub async fn witnesses(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    now: Timestamp,
+) -> Result<Vec<MonitorId>, StoreError> {
     const OF_AGENTS: &str = "WITH RECURSIVE firsts (agent_id, monitor_id, place) AS (
             SELECT id, $2, 0 FROM agents WHERE organisation_id = $1 AND state = 'enrolled'
             UNION ALL SELECT f.agent_id, (SELECT a.monitor_id FROM assignments a
@@ -68,12 +76,12 @@ pub async fn witnesses(
         WHERE organisation_id = $1 AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
         ORDER BY id DESC LIMIT $2";
     let values = params![organisation_id, SAMPLED_FAILURES];
-    let mut ids: Vec<Uuid> = tx.fetch_as(OPENED, values, |row| row.word("subject_id")).await?;
+    let mut ids: Vec<MonitorId> = tx.fetch_as(OPENED, values, |row| row.word("subject_id")).await?;
     for (sql, values) in [
-        (OF_AGENTS, params![organisation_id, Uuid::nil(), SAMPLED_OF_AGENT]),
+        (OF_AGENTS, params![organisation_id, MonitorId::nil(), SAMPLED_OF_AGENT]),
         (CONFIRMED, params![organisation_id, now - RECENT_MS, SAMPLED_FAILURES]),
     ] {
-        ids.extend(tx.fetch_as(sql, values, |row| row.get::<Uuid>("monitor_id")).await?);
+        ids.extend(tx.fetch_as(sql, values, |row| row.get::<MonitorId>("monitor_id")).await?);
     }
     Ok(ids)
 }

@@ -3,11 +3,11 @@
 use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::second_factor::SecondFactor;
-use uuid::Uuid;
 
 /// The encryption binds a secret to its person.
-pub fn sealed_factor_place(organisation: Uuid, user: Uuid) -> String {
+pub fn sealed_factor_place(organisation: OrganisationId, user: UserId) -> String {
     format!("second-factor/{organisation}/{user}")
 }
 
@@ -15,7 +15,7 @@ pub fn sealed_factor_place(organisation: Uuid, user: Uuid) -> String {
 pub async fn put(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, user): (Uuid, Uuid),
+    (organisation, user): (OrganisationId, UserId),
     factor: &SecondFactor,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET sealed_factor = $3, factor_step = NULL
@@ -29,7 +29,7 @@ pub async fn put(
 pub async fn get(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, user): (Uuid, Uuid),
+    (organisation, user): (OrganisationId, UserId),
 ) -> Result<Option<(SecondFactor, Option<i64>)>, StoreError> {
     const SQL: &str = "SELECT sealed_factor, factor_step FROM users
         WHERE organisation_id = $1 AND id = $2 AND sealed_factor IS NOT NULL";
@@ -47,7 +47,7 @@ pub async fn get(
 /// Stores the step of a used code. `false` if it or a later one was used before.
 pub async fn used(
     tx: &mut Tx,
-    (organisation, user): (Uuid, Uuid),
+    (organisation, user): (OrganisationId, UserId),
     step: i64,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE users SET factor_step = $3
@@ -56,7 +56,11 @@ pub async fn used(
 }
 
 /// Removes the second factor and its recovery codes.
-pub async fn remove(tx: &mut Tx, organisation: Uuid, user: Uuid) -> Result<(), StoreError> {
+pub async fn remove(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    user: UserId,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET sealed_factor = NULL, factor_step = NULL
         WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, user]).await?;
@@ -66,8 +70,8 @@ pub async fn remove(tx: &mut Tx, organisation: Uuid, user: Uuid) -> Result<(), S
 /// Replaces the recovery codes.
 pub async fn put_codes(
     tx: &mut Tx,
-    organisation: Uuid,
-    user: Uuid,
+    organisation: OrganisationId,
+    user: UserId,
     hashes: Vec<Vec<u8>>,
 ) -> Result<(), StoreError> {
     const FORGET: &str = "DELETE FROM recovery_codes WHERE organisation_id = $1 AND user_id = $2";
@@ -83,7 +87,7 @@ pub async fn put_codes(
 /// Uses a recovery code, which deletes it. Returns whether it was valid.
 pub async fn take_code(
     tx: &mut Tx,
-    (organisation, user): (Uuid, Uuid),
+    (organisation, user): (OrganisationId, UserId),
     hash: Vec<u8>,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM recovery_codes

@@ -3,17 +3,18 @@
 
 use super::{StoreError, Tx, gather, gathered, listed_id, rows_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Micros;
 use serde_json::json;
 use std::collections::{BTreeSet, HashMap};
-use uuid::Uuid;
 
 /// A series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Series {
     pub id: i64,
-    pub organisation_id: Uuid,
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     /// The region's name.
     pub region: String,
 }
@@ -21,8 +22,8 @@ pub struct Series {
 /// The series of a monitor by the regions' names. `region` limits them to one region.
 pub async fn of_monitor(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     region: Option<&str>,
 ) -> Result<Vec<Series>, StoreError> {
     let mut found = of_monitors(tx, organisation_id, vec![monitor_id]).await?;
@@ -33,8 +34,8 @@ pub async fn of_monitor(
 /// The series of these monitors by the regions' names.
 pub async fn of_monitors(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Series>, StoreError> {
     let sql = crate::among!(tx, "SELECT s.id, s.organisation_id, s.monitor_id, s.region_id, r.name AS region
         FROM series s CROSS JOIN regions r WHERE r.organisation_id = $1 AND r.id = s.region_id
@@ -50,9 +51,9 @@ pub async fn of_monitors(
 /// The number of a series, if it exists.
 pub async fn find(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    region_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    region_id: RegionId,
 ) -> Result<Option<i64>, StoreError> {
     let found = known(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
     Ok(found.get(&monitor_id).map(|known| known.id))
@@ -61,9 +62,9 @@ pub async fn find(
 /// The number of a series. Adds the series if it does not exist.
 pub async fn find_or_add(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    region_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    region_id: RegionId,
 ) -> Result<i64, StoreError> {
     add(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
     let found = find(tx, organisation_id, monitor_id, region_id).await?;
@@ -74,19 +75,19 @@ pub async fn find_or_add(
 #[derive(Debug)]
 pub(super) struct KnownSeries {
     pub(super) id: i64,
-    pub(super) limit_us: Option<i64>,
+    pub(super) limit_us: Option<Micros>,
     pub(super) certificate_expires_s: Option<i64>,
 }
 
 /// The numbers for rows of these monitors. Adds missing series.
 pub(super) async fn numbers(
     tx: &mut Tx,
-    (organisation_id, region_id): (Uuid, Uuid),
-    monitor_ids: BTreeSet<Uuid>,
-) -> Result<HashMap<Uuid, KnownSeries>, StoreError> {
+    (organisation_id, region_id): (OrganisationId, RegionId),
+    monitor_ids: BTreeSet<MonitorId>,
+) -> Result<HashMap<MonitorId, KnownSeries>, StoreError> {
     let mut series = known(tx, organisation_id, region_id, &monitor_ids).await?;
     if series.len() < monitor_ids.len() {
-        let missing: BTreeSet<Uuid> =
+        let missing: BTreeSet<MonitorId> =
             monitor_ids.into_iter().filter(|id| !series.contains_key(id)).collect();
         add(tx, organisation_id, region_id, &missing).await?;
         series.extend(known(tx, organisation_id, region_id, &missing).await?);
@@ -96,14 +97,14 @@ pub(super) async fn numbers(
 
 async fn known(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: &BTreeSet<Uuid>,
-) -> Result<HashMap<Uuid, KnownSeries>, StoreError> {
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    monitor_ids: &BTreeSet<MonitorId>,
+) -> Result<HashMap<MonitorId, KnownSeries>, StoreError> {
     let sql = gathered!(tx, "id, limit_us, certificate_expires_s", bytes [], uuids ["monitor_id"],
         "FROM series s LEFT JOIN bands b ON b.series = s.id
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
-    let ids: Vec<Uuid> = monitor_ids.iter().copied().collect();
+    let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();
     let rows = gather(tx, sql, params![organisation_id, region_id, ids]).await?;
     let read = |(id, limit_us, certificate_expires_s, monitor_id)| {
         (monitor_id, KnownSeries { id, limit_us, certificate_expires_s })
@@ -113,9 +114,9 @@ async fn known(
 
 async fn add(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: &BTreeSet<Uuid>,
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    monitor_ids: &BTreeSet<MonitorId>,
 ) -> Result<(), StoreError> {
     // Always use the same order, so that two processes cannot deadlock.
     let sql = crate::listed!(tx, "$2", [id uuid],
@@ -127,6 +128,6 @@ async fn add(
     let bands = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
         " ON CONFLICT DO NOTHING");
-    let ids: Vec<Uuid> = monitor_ids.iter().copied().collect();
+    let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();
     tx.execute(bands, params![organisation_id, region_id, ids]).await.map(drop)
 }

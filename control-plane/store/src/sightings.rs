@@ -4,18 +4,19 @@
 use super::{Row, StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::correlation::{RegionAssignment, StateRow};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::vantage::AgentRegion;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The addresses at which these monitors were last reached from each region, in results due since
 /// `since_us`.
 pub async fn addresses(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    since_us: i64,
-) -> Result<BTreeMap<Uuid, BTreeSet<String>>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    since_us: TimestampMicros,
+) -> Result<BTreeMap<MonitorId, BTreeSet<String>>, StoreError> {
     let sql = crate::among!(tx, "SELECT DISTINCT a.monitor_id, (SELECT c.address FROM checks c
             WHERE c.series = (SELECT s.id FROM series s WHERE s.organisation_id = $1
                     AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id)
@@ -24,9 +25,9 @@ pub async fn addresses(
         FROM assignments a WHERE a.organisation_id = $1 AND a.ended_at IS NULL
             AND a.monitor_id ", uuids "$3", "");
     let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("address")?));
-    let rows: Vec<(Uuid, Option<String>)> =
+    let rows: Vec<(MonitorId, Option<String>)> =
         tx.fetch_as(sql, params![organisation_id, since_us, monitor_ids], read).await?;
-    let mut found: BTreeMap<Uuid, BTreeSet<String>> = BTreeMap::new();
+    let mut found: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
     for (monitor_id, address) in rows {
         if let Some(address) = address {
             found.entry(monitor_id).or_default().insert(address);
@@ -39,10 +40,10 @@ pub async fn addresses(
 /// `since_us`.
 pub async fn details(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    since_us: i64,
-) -> Result<Vec<(Uuid, Vec<u8>)>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    since_us: TimestampMicros,
+) -> Result<Vec<(MonitorId, Vec<u8>)>, StoreError> {
     // A traced check without any facts still has the 9 bytes of its seed.
     // A failed check without facts has only that seed and its failure details. Protobuf fields are
     // encoded in order, so such details start with one of these keys.
@@ -66,13 +67,13 @@ pub async fn details(
 }
 
 /// How long ago a round of confirmation checks may have started whose answers count, ms.
-const ANSWERS_MS: i64 = 300_000;
+const ANSWERS_MS: TimeDelta = TimeDelta::from_mins(5);
 
 /// Each region in which an agent checks one of these monitors, with its state.
 pub async fn seats(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<AgentRegion>, StoreError> {
     let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
             a.anchor_ms, a.interval_ms, a.first_due_ms, g.complete_through, g.discredited_at
@@ -90,9 +91,9 @@ pub async fn seats(
 
 /// When agents last answered a confirmation check with a success, by monitor, region, revision and
 /// agent.
-type Answered = BTreeMap<(Uuid, Uuid, i64, String), i64>;
+type Answered = BTreeMap<(MonitorId, RegionId, i64, String), Timestamp>;
 
-async fn answered(tx: &mut Tx, organisation_id: Uuid) -> Result<Answered, StoreError> {
+async fn answered(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Answered, StoreError> {
     const SQL: &str = "SELECT b.monitor_id, o.region_id, b.revision, o.agent_id,
             MAX(b.asked_at) AS at
         FROM bursts b JOIN burst_orders o
@@ -112,7 +113,7 @@ async fn answered(tx: &mut Tx, organisation_id: Uuid) -> Result<Answered, StoreE
 
 fn seat(
     row: &Row,
-    states: &mut BTreeMap<(Uuid, Uuid), StateRow>,
+    states: &mut BTreeMap<(MonitorId, RegionId), StateRow>,
     answered: &Answered,
 ) -> Result<AgentRegion, StoreError> {
     let (monitor_id, region_id) = (row.get("monitor_id")?, row.get("region_id")?);
@@ -128,7 +129,7 @@ fn seat(
             slots: super::assignments::slots(row)?,
             predecessor_through: None,
             complete_through: row.get("complete_through")?,
-            distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
+            distrusted: row.get::<Option<Timestamp>>("discredited_at")?.is_some(),
         },
         row: states.remove(&(monitor_id, region_id)),
     })
@@ -138,7 +139,7 @@ fn seat(
 /// open, or one fails at least `failing` monitors.
 pub async fn suspicious(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     cause: &str,
     failing: i64,
 ) -> Result<bool, StoreError> {

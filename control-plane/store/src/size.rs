@@ -43,7 +43,7 @@ pub async fn size(tx: &mut Tx, file: Option<&Path>) -> Result<Size, StoreError> 
     let count = tx.fetch_optional("SELECT COUNT(*) AS n FROM series", params![]).await?;
     let count: i64 = count.map_or(Ok(0), |row| row.get("n"))?;
     let one_of = (count / SAMPLE).max(1);
-    let today = day_of(tx.now().await? * 1_000);
+    let today = day_of(tx.now().await?.to_micros());
     let row = tx.fetch_optional(GROWTH, params![today - DAYS, today - 1, one_of]).await?;
     let row = row.ok_or(StoreError::Conflict)?;
     let days = row.get::<i64>("distinct_days")?.max(1) as f64;

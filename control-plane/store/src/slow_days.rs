@@ -2,17 +2,18 @@
 
 use super::{StoreError, Tx, json_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::uptime::Timeline;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use uuid::Uuid;
 
 /// A monitor, and the limit of an objective.
 #[derive(Debug, Clone, Copy)]
 pub struct SlowKey {
-    pub organisation: Uuid,
-    pub monitor: Uuid,
-    pub limit_ms: i64,
+    pub organisation: OrganisationId,
+    pub monitor: MonitorId,
+    pub limit_ms: TimeDelta,
 }
 
 /// The slow times of one day.

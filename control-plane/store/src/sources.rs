@@ -1,7 +1,9 @@
 //! Monitors as code: which source owns each resource.
 
-use super::{StoreError, Tx, json_text, listed_id, rows_text};
+use super::{Column, StoreError, Tx, Value, json_text, listed_id, rows_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{Id, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -27,8 +29,8 @@ pub struct Owner {
 /// Stores that resources come from these paths of `owner`.
 pub async fn set(
     tx: &mut Tx,
-    organisation: Uuid,
-    (kind, ids): (&str, &[Uuid]),
+    organisation: OrganisationId,
+    (kind, ids): (&str, &[impl Id]),
     (owner, paths): (&Owner, &[String]),
 ) -> Result<(), StoreError> {
     if ids.is_empty() {
@@ -49,48 +51,52 @@ pub async fn set(
 }
 
 /// Those of these resources that already come from these paths of `owner`.
-pub async fn unmoved(
+pub async fn unmoved<I: Id + Column>(
     tx: &mut Tx,
-    organisation: Uuid,
-    (kind, ids): (&str, Vec<Uuid>),
+    organisation: OrganisationId,
+    (kind, ids): (&str, Vec<I>),
     (owner, paths): (&Owner, &[String]),
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<I>, StoreError> {
     let sql = crate::among!(tx, "SELECT resource_id FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND source = $4 AND paths = $6
             AND ($5 IS NULL OR repository = $5) AND resource_id ", uuids "$3", "");
     let (repository, paths) = (owner.repository.as_deref(), json_text("paths", &paths)?);
-    let values = params![organisation, kind, ids, &owner.source, repository, paths];
+    let values = params![organisation, kind, Value::ids(ids), &owner.source, repository, paths];
     tx.fetch_all(sql, values).await?.iter().map(|row| row.get("resource_id")).collect()
 }
 
 /// The sources of these resources of one kind. One that was made by hand has none.
-pub async fn owners(
+pub async fn owners<I: Id + Column>(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     kind: &str,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    ids: Vec<I>,
+) -> Result<BTreeMap<I, String>, StoreError> {
     let sql = crate::among!(tx, "SELECT resource_id, source FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
-    let rows = tx.fetch_all(sql, params![organisation, kind, ids]).await?;
+    let rows = tx.fetch_all(sql, params![organisation, kind, Value::ids(ids)]).await?;
     rows.iter().map(|row| Ok((row.get("resource_id")?, row.get("source")?))).collect()
 }
 
 /// The owner of one resource.
 pub async fn owner(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     kind: &str,
-    id: Uuid,
+    id: impl Id,
 ) -> Result<Option<Owner>, StoreError> {
     const SQL: &str = "SELECT source, repository FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND resource_id = $3";
-    let row = tx.fetch_optional(SQL, params![organisation, kind, id]).await?;
+    let row = tx.fetch_optional(SQL, params![organisation, kind, id.as_uuid()]).await?;
     row.as_ref().map(|row| Ok(from_row!(row => Owner { get: source, repository; }))).transpose()
 }
 
 /// The resources of `source`.
-pub async fn of(tx: &mut Tx, organisation: Uuid, source: &str) -> Result<Vec<Owned>, StoreError> {
+pub async fn of(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    source: &str,
+) -> Result<Vec<Owned>, StoreError> {
     const SQL: &str = "SELECT kind, resource_id, repository, paths FROM sources
         WHERE organisation_id = $1 AND source = $2 ORDER BY kind, resource_id";
     let rows = tx.fetch_all(SQL, params![organisation, source]).await?;
@@ -103,8 +109,8 @@ pub async fn of(tx: &mut Tx, organisation: Uuid, source: &str) -> Result<Vec<Own
 /// row until the next prune, and does not count.
 pub async fn counted(
     tx: &mut Tx,
-    organisation: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    now: Timestamp,
 ) -> Result<BTreeMap<String, i64>, StoreError> {
     const SQL: &str = "SELECT source, COUNT(*) AS found FROM sources
         WHERE organisation_id = $1 AND resource_id IN (
@@ -124,7 +130,7 @@ pub async fn counted(
 /// Gives the resources of a source to another name.
 pub async fn rename(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     from: &str,
     to: &str,
 ) -> Result<(), StoreError> {
@@ -135,22 +141,22 @@ pub async fn rename(
 /// Deletes the entries of deleted resources.
 pub async fn forget(
     tx: &mut Tx,
-    organisation: Uuid,
-    (kind, ids): (&str, Vec<Uuid>),
+    organisation: OrganisationId,
+    (kind, ids): (&str, Vec<impl Id>),
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "DELETE FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
-    tx.execute(sql, params![organisation, kind, ids]).await.map(drop)
+    tx.execute(sql, params![organisation, kind, Value::ids(ids)]).await.map(drop)
 }
 
 /// Gives a resource the source of the one that it replaces.
-pub async fn pass_on(
+pub async fn pass_on<I: Id>(
     tx: &mut Tx,
-    organisation: Uuid,
-    from: Uuid,
-    to: Uuid,
+    organisation: OrganisationId,
+    from: I,
+    to: I,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "UPDATE sources SET resource_id = $3 WHERE organisation_id = $1 AND resource_id = $2";
-    tx.execute(SQL, params![organisation, from, to]).await.map(drop)
+    tx.execute(SQL, params![organisation, from.as_uuid(), to.as_uuid()]).await.map(drop)
 }

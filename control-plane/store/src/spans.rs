@@ -3,6 +3,7 @@
 use super::incidents::EventKey;
 use super::{StoreError, Tx, listed_id, rows_text};
 use crate::params;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -10,7 +11,7 @@ use uuid::Uuid;
 /// Stores the `traceparent` of each event.
 pub async fn set_traceparents(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     events: &[(EventKey, String)],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [incident_id uuid, number bigint, traceparent text],
@@ -28,7 +29,7 @@ pub async fn set_traceparents(
 /// The `traceparent` of `event`, or else of the last event before it that has one.
 pub async fn traceparent(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     event: EventKey,
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str = "SELECT traceparent FROM incident_events
@@ -41,8 +42,8 @@ pub async fn traceparent(
 /// The names of these monitors and of all regions, by id.
 pub async fn names(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<Uuid, String>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, name FROM monitors WHERE organisation_id = $1 AND id ",
         uuids "$2", " UNION ALL SELECT id, name FROM regions WHERE organisation_id = $1");

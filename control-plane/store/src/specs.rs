@@ -4,9 +4,9 @@
 use super::named_secrets::uses;
 use super::{Row, StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets::{self, named};
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// The contents of the two columns.
 pub(super) struct Stored {
@@ -21,7 +21,7 @@ pub(super) struct Stored {
 pub(super) async fn store(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, monitor): (Uuid, Uuid),
+    (organisation, monitor): (OrganisationId, MonitorId),
     spec: &MonitorSpec,
 ) -> Result<Stored, StoreError> {
     let shown = secrets::redact(spec);
@@ -41,15 +41,15 @@ pub(super) async fn store(
 }
 
 /// Encrypts a specification's JSON for its monitor.
-pub fn seal(keys: &Keys, organisation: Uuid, monitor: Uuid, json: &str) -> Vec<u8> {
+pub fn seal(keys: &Keys, organisation: OrganisationId, monitor: MonitorId, json: &str) -> Vec<u8> {
     keys.seal(sealed_spec_place(organisation, monitor).as_bytes(), json.as_bytes())
 }
 
 /// The JSON of the complete specification: from `sealed`, or from `open` if there are no secrets.
 pub fn whole(
     keys: &Keys,
-    organisation: Uuid,
-    monitor: Uuid,
+    organisation: OrganisationId,
+    monitor: MonitorId,
     open: &str,
     sealed: Option<&[u8]>,
 ) -> Result<String, StoreError> {
@@ -60,7 +60,7 @@ pub fn whole(
 }
 
 /// The encryption binds a specification to its monitor.
-pub fn sealed_spec_place(organisation: Uuid, monitor: Uuid) -> String {
+pub fn sealed_spec_place(organisation: OrganisationId, monitor: MonitorId) -> String {
     format!("monitor/{organisation}/{monitor}")
 }
 

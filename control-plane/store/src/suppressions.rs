@@ -6,13 +6,14 @@
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text, monitor_names};
 use crate::limits;
 use crate::params;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, SuppressionId, UserId};
 use hyperverge_control_core::notification::coverage::{Coverage, covered};
 use hyperverge_control_core::notification::name_changes::NameChanges;
 use hyperverge_control_core::notification::repeat::Repeats;
 use hyperverge_control_core::notification::suppression::Suppression;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// A stored silence or maintenance window.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,18 +24,18 @@ pub struct StoredSuppression {
     pub name_changes: NameChanges,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
-    pub created_by: Uuid,
-    pub created_at: i64,
+    pub created_by: UserId,
+    pub created_at: Timestamp,
 }
 
 impl StoredSuppression {
     /// When its last occurrence is over, ms.
-    pub fn over_at(&self) -> i64 {
+    pub fn over_at(&self) -> Timestamp {
         self.repeats.as_ref().map_or(self.suppression.ends_at, |repeats| repeats.until)
     }
 
     /// Ends it for good at `at`.
-    pub fn end(&mut self, at: i64) {
+    pub fn end(&mut self, at: Timestamp) {
         match &mut self.repeats {
             Some(repeats) => repeats.until = at,
             None => self.suppression.ends_at = at,
@@ -42,13 +43,13 @@ impl StoredSuppression {
     }
 
     /// Makes it name these monitors from `at` on.
-    pub fn set_monitors(&mut self, names: Vec<String>, at: i64) {
+    pub fn set_monitors(&mut self, names: Vec<String>, at: Timestamp) {
         self.name_changes.record(&self.suppression.matchers.monitors, &names, at);
         self.suppression.matchers.monitors = names;
     }
 
     /// Its occurrences within `range`, in order.
-    pub fn times(&self, range: &Range<i64>) -> Vec<Range<i64>> {
+    pub fn times(&self, range: &Range<Timestamp>) -> Vec<Range<Timestamp>> {
         let first = self.suppression.starts_at..self.suppression.ends_at;
         let Some(repeats) = &self.repeats else { return Vec::from([first]) };
         // An occurrence that was under way at the creation does not cover the time before.
@@ -58,8 +59,8 @@ impl StoredSuppression {
     }
 
     /// A suppression for each occurrence.
-    fn each(self, range: &Range<i64>) -> Vec<Suppression> {
-        let each = |time: Range<i64>| Suppression {
+    fn each(self, range: &Range<Timestamp>) -> Vec<Suppression> {
+        let each = |time: Range<Timestamp>| Suppression {
             starts_at: time.start,
             ends_at: time.end,
             ..self.suppression.clone()
@@ -118,17 +119,17 @@ pub const MAINTENANCE_WINDOWS: Table<StoredSuppression> = table!("maintenance");
 /// Every suppression that is active at the time `at`, with the present names of its monitors.
 pub async fn active(
     tx: &mut Tx,
-    organisation: Uuid,
-    at: i64,
+    organisation: OrganisationId,
+    at: Timestamp,
 ) -> Result<Vec<Suppression>, StoreError> {
-    within(tx, organisation, &(at..at + 1)).await
+    within(tx, organisation, &(at..at + TimeDelta::MILLISECOND)).await
 }
 
 /// The same for a time range, with a suppression for each occurrence.
 pub async fn within(
     tx: &mut Tx,
-    organisation: Uuid,
-    range: &Range<i64>,
+    organisation: OrganisationId,
+    range: &Range<Timestamp>,
 ) -> Result<Vec<Suppression>, StoreError> {
     let rows = active_rows(tx, organisation, range).await?;
     Ok(rows.into_iter().flat_map(|row| row.each(range)).collect())
@@ -137,10 +138,10 @@ pub async fn within(
 /// The same, with the names that its monitors had at that time.
 pub async fn active_then(
     tx: &mut Tx,
-    organisation: Uuid,
-    at: i64,
+    organisation: OrganisationId,
+    at: Timestamp,
 ) -> Result<Vec<Suppression>, StoreError> {
-    let (moment, mut found) = (at..at + 1, Vec::new());
+    let (moment, mut found) = (at..at + TimeDelta::MILLISECOND, Vec::new());
     for mut row in active_rows(tx, organisation, &moment).await? {
         if let Some((_, then)) = row.name_changes.periods(&row.suppression.matchers, &moment).pop()
         {
@@ -153,8 +154,8 @@ pub async fn active_then(
 
 async fn active_rows(
     tx: &mut Tx,
-    organisation: Uuid,
-    range: &Range<i64>,
+    organisation: OrganisationId,
+    range: &Range<Timestamp>,
 ) -> Result<Vec<StoredSuppression>, StoreError> {
     const SQL: &str = select!("starts_at < $3 AND ends_at > $2 ORDER BY id LIMIT $4");
     let limit = limits::SILENCES + limits::MAINTENANCE_WINDOWS;
@@ -164,14 +165,14 @@ async fn active_rows(
 /// The times of the silences that name an incident and touch `range`, by that incident.
 pub async fn of_incidents(
     tx: &mut Tx,
-    organisation: Uuid,
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
+    organisation: OrganisationId,
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<IncidentId, Vec<Range<Timestamp>>>, StoreError> {
     const SQL: &str = "SELECT incident_id, starts_at, ends_at FROM suppressions
         WHERE organisation_id = $1 AND incident_id IS NOT NULL AND starts_at < $3 AND ends_at > $2
         ORDER BY starts_at, id LIMIT $4";
     let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
-    let mut found: BTreeMap<Uuid, Vec<Range<i64>>> = BTreeMap::new();
+    let mut found: BTreeMap<IncidentId, Vec<Range<Timestamp>>> = BTreeMap::new();
     for row in &tx.fetch_all(SQL, values).await? {
         let time = row.get("starts_at")?..row.get("ends_at")?;
         found.entry(row.get("incident_id")?).or_default().push(time);
@@ -182,10 +183,10 @@ pub async fn of_incidents(
 /// When these monitors were in maintenance within `range`, by their names and labels of that time.
 pub async fn maintenance(
     tx: &mut Tx,
-    organisation: Uuid,
-    monitors: Vec<Uuid>,
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
+    organisation: OrganisationId,
+    monitors: Vec<MonitorId>,
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
     const SQL: &str = select!(
         "kind = 'maintenance' AND starts_at < $3 AND ends_at > $2 ORDER BY starts_at, id LIMIT $4"
     );
@@ -196,10 +197,10 @@ pub async fn maintenance(
 /// times are in order and do not overlap.
 pub async fn covering(
     tx: &mut Tx,
-    organisation: Uuid,
-    monitors: Vec<Uuid>,
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
+    organisation: OrganisationId,
+    monitors: Vec<MonitorId>,
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
     const SQL: &str = select!("starts_at < $3 AND ends_at > $2 ORDER BY starts_at, id LIMIT $4");
     covered_times(tx, SQL, organisation, monitors, range).await
 }
@@ -207,10 +208,10 @@ pub async fn covering(
 async fn covered_times(
     tx: &mut Tx,
     sql: &'static str,
-    organisation: Uuid,
-    monitors: Vec<Uuid>,
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
+    organisation: OrganisationId,
+    monitors: Vec<MonitorId>,
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
     let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
     let mut coverage = Vec::new();
     for row in &tx.fetch_all(sql, values).await? {
@@ -226,7 +227,7 @@ async fn covered_times(
 }
 
 fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
-    let over_at: i64 = row.get("ends_at")?;
+    let over_at: Timestamp = row.get("ends_at")?;
     let repeats = match row.get::<Option<String>>("repeats")? {
         Some(_) => Some(Repeats { until: over_at, ..row.json("repeats")? }),
         None => None,
@@ -239,7 +240,7 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
             matchers: row.json("matchers")?,
             incident_id: row.get("incident_id")?,
             starts_at: row.get("starts_at")?,
-            ends_at: row.get::<Option<i64>>("first_ends_at")?.unwrap_or(over_at),
+            ends_at: row.get::<Option<Timestamp>>("first_ends_at")?.unwrap_or(over_at),
         },
         repeats,
         name_changes: row.json("name_changes")?,
@@ -250,9 +251,11 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
 }
 
 impl Record for StoredSuppression {
+    type Id = SuppressionId;
+
     const ROUTES_ALERTS: bool = true;
 
-    fn id(&self) -> Uuid {
+    fn id(&self) -> SuppressionId {
         self.suppression.id
     }
 
@@ -260,7 +263,7 @@ impl Record for StoredSuppression {
         self.revision
     }
 
-    fn revise(&mut self, _: i64) {
+    fn revise(&mut self, _: Timestamp) {
         self.revision += 1;
     }
 

@@ -3,17 +3,21 @@
 //! The store file of a resource has its statements and columns. This file has the functions for all
 //! of them.
 
-use super::{Row, StoreError, Tx, Value};
+use super::{Column, Row, StoreError, Tx, Value};
 use crate::params;
+use hyperverge_control_core::ids::{Id, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
 /// A row of such a table.
 pub trait Record: Clone + PartialEq + Send + Sync + 'static {
-    fn id(&self) -> Uuid;
+    type Id: Id + Column;
+
+    fn id(&self) -> Self::Id;
     /// Starts at 1. It is also the ETag.
     fn revision(&self) -> i64;
     /// Makes this the next revision.
-    fn revise(&mut self, now: i64);
+    fn revise(&mut self, now: Timestamp);
     /// Whether a change of such a row can change the channels of an open incident.
     const ROUTES_ALERTS: bool = false;
     /// The columns in the order of [`Table::insert`], without the organisation.
@@ -45,10 +49,10 @@ impl<R: Record> Table<R> {
     pub async fn get(
         &self,
         tx: &mut Tx,
-        organisation: Uuid,
-        id: Uuid,
+        organisation: OrganisationId,
+        id: R::Id,
     ) -> Result<Option<R>, StoreError> {
-        let row = tx.fetch_optional(self.get, params![organisation, id]).await?;
+        let row = tx.fetch_optional(self.get, params![organisation, id.as_uuid()]).await?;
         row.as_ref().map(self.read).transpose()
     }
 
@@ -56,11 +60,11 @@ impl<R: Record> Table<R> {
     pub async fn lock(
         &self,
         tx: &mut Tx,
-        organisation: Uuid,
-        id: Uuid,
+        organisation: OrganisationId,
+        id: R::Id,
     ) -> Result<Option<R>, StoreError> {
         let sql = tx.for_update(self.get, self.lock);
-        let row = tx.fetch_optional(sql, params![organisation, id]).await?;
+        let row = tx.fetch_optional(sql, params![organisation, id.as_uuid()]).await?;
         row.as_ref().map(self.read).transpose()
     }
 
@@ -68,8 +72,8 @@ impl<R: Record> Table<R> {
     pub async fn lock_some(
         &self,
         tx: &mut Tx,
-        organisation: Uuid,
-        id: Option<Uuid>,
+        organisation: OrganisationId,
+        id: Option<R::Id>,
     ) -> Result<Option<R>, StoreError> {
         let Some(id) = id else { return Ok(None) };
         self.lock(tx, organisation, id).await
@@ -79,13 +83,13 @@ impl<R: Record> Table<R> {
     pub async fn list(
         &self,
         tx: &mut Tx,
-        organisation: Uuid,
-        after: Option<Uuid>,
+        organisation: OrganisationId,
+        after: Option<R::Id>,
         limit: i64,
         filter: Vec<Value>,
     ) -> Result<Vec<R>, StoreError> {
         let first = if self.newest_first { Uuid::max() } else { Uuid::nil() };
-        let mut values = params![organisation, after.unwrap_or(first), limit];
+        let mut values = params![organisation, after.map_or(first, Id::as_uuid), limit];
         values.extend(filter);
         tx.fetch_all(self.list, values).await?.iter().map(self.read).collect()
     }
@@ -94,7 +98,7 @@ impl<R: Record> Table<R> {
     pub async fn count(
         &self,
         tx: &mut Tx,
-        organisation: Uuid,
+        organisation: OrganisationId,
         filter: Vec<Value>,
     ) -> Result<i64, StoreError> {
         let mut values = params![organisation];
@@ -104,13 +108,23 @@ impl<R: Record> Table<R> {
     }
 
     /// Adds a row. Returns [`StoreError::Conflict`] if its name is taken.
-    pub async fn insert(&self, tx: &mut Tx, organisation: Uuid, row: &R) -> Result<(), StoreError> {
+    pub async fn insert(
+        &self,
+        tx: &mut Tx,
+        organisation: OrganisationId,
+        row: &R,
+    ) -> Result<(), StoreError> {
         self.write(tx, self.insert, organisation, row).await
     }
 
     /// Writes a row that [`Self::lock`] has locked. Returns [`StoreError::Conflict`] if its new
     /// name is taken.
-    pub async fn update(&self, tx: &mut Tx, organisation: Uuid, row: &R) -> Result<(), StoreError> {
+    pub async fn update(
+        &self,
+        tx: &mut Tx,
+        organisation: OrganisationId,
+        row: &R,
+    ) -> Result<(), StoreError> {
         self.write(tx, self.update, organisation, row).await
     }
 
@@ -118,7 +132,7 @@ impl<R: Record> Table<R> {
         &self,
         tx: &mut Tx,
         sql: &'static str,
-        organisation: Uuid,
+        organisation: OrganisationId,
         row: &R,
     ) -> Result<(), StoreError> {
         let mut values = params![organisation];

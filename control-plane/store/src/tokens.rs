@@ -4,17 +4,18 @@
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Fingerprints;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, RegionId, UserId};
+use hyperverge_control_core::time::Timestamp;
 
 /// A token without its secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EnrollmentToken {
-    pub id: Uuid,
+    pub id: EnrollmentTokenId,
     pub region: String,
-    pub created_at: i64,
-    pub created_by: Uuid,
-    pub expires_at: i64,
-    pub used_at: Option<i64>,
+    pub created_at: Timestamp,
+    pub created_by: UserId,
+    pub expires_at: Timestamp,
+    pub used_at: Option<Timestamp>,
     /// The last agent that enrolled with it.
     pub used_by: Option<String>,
     pub uses: i64,
@@ -27,13 +28,13 @@ pub struct EnrollmentToken {
 /// A token to store.
 #[derive(Debug)]
 pub struct NewToken {
-    pub id: Uuid,
+    pub id: EnrollmentTokenId,
     /// SHA-256 of the secret.
     pub secret_hash: Vec<u8>,
-    pub region_id: Uuid,
-    pub created_by: Uuid,
-    pub created_at: i64,
-    pub expires_at: i64,
+    pub region_id: RegionId,
+    pub created_by: UserId,
+    pub created_at: Timestamp,
+    pub expires_at: Timestamp,
     pub uses: i64,
     pub is_ephemeral: bool,
     /// The keys of the control plane that it contains.
@@ -41,7 +42,11 @@ pub struct NewToken {
 }
 
 /// Stores a token.
-pub async fn insert(tx: &mut Tx, organisation: Uuid, token: NewToken) -> Result<(), StoreError> {
+pub async fn insert(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    token: NewToken,
+) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO enrollment_tokens (organisation_id, id, secret_hash, region_id,
             created_at, created_by, expires_at, uses, is_ephemeral, trusted_keys)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
@@ -63,10 +68,10 @@ pub async fn insert(tx: &mut Tx, organisation: Uuid, token: NewToken) -> Result<
 /// The parts of a token that enrolment needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claimable {
-    pub organisation: Uuid,
-    pub id: Uuid,
-    pub region_id: Uuid,
-    pub expires_at: i64,
+    pub organisation: OrganisationId,
+    pub id: EnrollmentTokenId,
+    pub region_id: RegionId,
+    pub expires_at: Timestamp,
     /// The last agent that enrolled with it.
     pub used_by: Option<String>,
     pub uses: i64,
@@ -98,7 +103,7 @@ pub async fn spend(
     tx: &mut Tx,
     token: &Claimable,
     agent_id: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const TOKEN: &str = "UPDATE enrollment_tokens SET used = used + 1, used_at = $4, used_by = $3
         WHERE organisation_id = $1 AND id = $2";
@@ -124,8 +129,8 @@ macro_rules! select {
 /// A page of tokens with an id below `before`, the newest first.
 pub async fn page(
     tx: &mut Tx,
-    organisation: Uuid,
-    before: Uuid,
+    organisation: OrganisationId,
+    before: EnrollmentTokenId,
     limit: i64,
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
     const SQL: &str = select!("t.id < $2 ORDER BY t.id DESC LIMIT $3");
@@ -136,22 +141,31 @@ pub async fn page(
 /// The tokens that can still be used, the newest first.
 pub async fn open(
     tx: &mut Tx,
-    organisation: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    now: Timestamp,
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
     const SQL: &str = select!("t.used < t.uses AND t.expires_at > $2 ORDER BY t.id DESC");
     tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
 }
 
 /// Ends a token at `now`.
-pub async fn expire(tx: &mut Tx, organisation: Uuid, id: Uuid, now: i64) -> Result<(), StoreError> {
+pub async fn expire(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: EnrollmentTokenId,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     const SQL: &str =
         "UPDATE enrollment_tokens SET expires_at = $3 WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, id, now]).await.map(drop)
 }
 
 /// How many tokens can still be used.
-pub async fn count_open(tx: &mut Tx, organisation: Uuid, now: i64) -> Result<i64, StoreError> {
+pub async fn count_open(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    now: Timestamp,
+) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS tokens FROM enrollment_tokens
         WHERE organisation_id = $1 AND used < uses AND expires_at > $2";
     let row = tx.fetch_optional(SQL, params![organisation, now]).await?;
@@ -159,7 +173,11 @@ pub async fn count_open(tx: &mut Tx, organisation: Uuid, now: i64) -> Result<i64
 }
 
 /// Deletes a token; `false` if it does not exist.
-pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<bool, StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: EnrollmentTokenId,
+) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM enrollment_tokens WHERE organisation_id = $1 AND id = $2";
     Ok(tx.execute(SQL, params![organisation, id]).await? == 1)
 }

@@ -4,6 +4,7 @@ use super::profile::Profile;
 use super::{Dialect, Row, StoreError, Value, postgres, sqlite};
 use futures_util::future::BoxFuture;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::time::Timestamp;
 use std::time::Instant;
 
 /// An open transaction on either database.
@@ -114,7 +115,7 @@ impl Tx {
     }
 
     /// The database's time, ms since the Unix epoch. It advances during a transaction.
-    pub async fn now(&mut self) -> Result<i64, StoreError> {
+    pub async fn now(&mut self) -> Result<Timestamp, StoreError> {
         if self.dialect() == Dialect::Sqlite {
             // SQLite runs in this process and uses the same clock.
             return Ok(clock::wall_ms());

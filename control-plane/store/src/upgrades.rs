@@ -2,6 +2,7 @@
 
 use super::{StoreError, Tx};
 use crate::params;
+use hyperverge_control_core::time::Timestamp;
 
 /// Monitors that are degraded or without data.
 pub const DEGRADED_AND_UNKNOWN: &str = "degraded-and-unknown";
@@ -9,7 +10,7 @@ pub const DEGRADED_AND_UNKNOWN: &str = "degraded-and-unknown";
 pub const CERTIFICATE_WARNINGS: &str = "certificate-warnings";
 
 /// When a migration made `change`.
-pub async fn made_at(tx: &mut Tx, change: &str) -> Result<Option<i64>, StoreError> {
+pub async fn made_at(tx: &mut Tx, change: &str) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT at FROM upgrades WHERE change = $1";
     tx.fetch_optional(SQL, params![change]).await?.map(|row| row.get("at")).transpose()
 }

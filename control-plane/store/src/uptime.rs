@@ -4,11 +4,12 @@ use super::history::{Span, listed_spans};
 use super::{Dialect, StoreError, Tx, gather, gathered, listed_id, rows_text};
 use crate::params;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::{PastIncident, VerdictChange};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// The word for a time in which no agent checked the monitor.
 const UNWATCHED: &str = "unwatched";
@@ -17,10 +18,10 @@ const UNWATCHED: &str = "unwatched";
 /// If the range begins without data, the verdict before that matters too.
 pub async fn changes(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    mut monitor_ids: Vec<Uuid>,
-    range: &Range<i64>,
-) -> Result<BTreeMap<Uuid, Vec<VerdictChange>>, StoreError> {
+    organisation_id: OrganisationId,
+    mut monitor_ids: Vec<MonitorId>,
+    range: &Range<Timestamp>,
+) -> Result<BTreeMap<MonitorId, Vec<VerdictChange>>, StoreError> {
     monitor_ids.sort_unstable();
     monitor_ids.dedup();
     macro_rules! select {
@@ -47,8 +48,8 @@ pub async fn changes(
         Dialect::Postgres => select!("SELECT unnest($4::uuid[]) AS monitor_id"),
     };
     let values = params![organisation_id, range.start, range.end, monitor_ids];
-    let rows: Vec<(i64, String, Uuid)> = gather(tx, sql, values).await?;
-    let mut found: BTreeMap<Uuid, Vec<VerdictChange>> = BTreeMap::new();
+    let rows: Vec<(Timestamp, String, MonitorId)> = gather(tx, sql, values).await?;
+    let mut found: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
     for (since, word, monitor_id) in rows {
         found.entry(monitor_id).or_default().push((since, verdict(&word)?));
     }
@@ -59,16 +60,16 @@ pub async fn changes(
 /// When each of these monitors was first checked.
 pub async fn watched_since(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.monitor_id, (SELECT MIN(v.since) FROM verdicts v
             WHERE v.organisation_id = m.organisation_id AND v.monitor_id = m.monitor_id
                 AND v.verdict <> 'unwatched') AS since
         FROM monitor_states m WHERE m.organisation_id = $1 AND m.monitor_id ", uuids "$2", "");
     let mut found = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
-        if let Some(since) = row.get::<Option<i64>>("since")? {
+        if let Some(since) = row.get::<Option<Timestamp>>("since")? {
             found.insert(row.get("monitor_id")?, since);
         }
     }
@@ -78,8 +79,8 @@ pub async fn watched_since(
 /// Adds changes from before the first stored one.
 pub async fn add_earlier(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     changes: &[VerdictChange],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$3", [since bigint, verdict text],
@@ -96,7 +97,7 @@ pub async fn add_earlier(
 /// Replaces the changes within each span, both ends included.
 pub async fn replace(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     parts: &[(Span, &[VerdictChange])],
 ) -> Result<(), StoreError> {
     let delete = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
@@ -113,7 +114,10 @@ pub async fn replace(
     tx.execute(insert, params![organisation_id, rows]).await.map(drop)
 }
 
-fn listed(monitor_id: Uuid, changes: &[VerdictChange]) -> impl Iterator<Item = serde_json::Value> {
+fn listed(
+    monitor_id: MonitorId,
+    changes: &[VerdictChange],
+) -> impl Iterator<Item = serde_json::Value> {
     changes.iter().map(move |(since, verdict)| {
         let verdict = verdict.map_or(UNWATCHED, Verdict::as_str);
         json!({ "id": listed_id(monitor_id), "since": since, "verdict": verdict })
@@ -123,15 +127,15 @@ fn listed(monitor_id: Uuid, changes: &[VerdictChange]) -> impl Iterator<Item = s
 /// The incidents of a monitor, in order.
 pub async fn past_incidents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
 ) -> Result<Vec<PastIncident>, StoreError> {
     const SQL: &str = "SELECT i.id, i.started_at, i.resolved_at, e.at, e.verdict FROM incidents i
         JOIN incident_events e ON e.organisation_id = i.organisation_id AND e.incident_id = i.id
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = $2
             AND e.kind IN ('opened', 'widened', 'narrowed', 'changed')
         ORDER BY i.started_at, i.id, e.number";
-    let mut incidents: Vec<(Uuid, PastIncident)> = Vec::new();
+    let mut incidents: Vec<(MonitorId, PastIncident)> = Vec::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, monitor_id.to_string()]).await? {
         let (id, event) = (row.get("id")?, (row.get("at")?, row.word("verdict")?));
         if let Some((_, last)) = incidents.last_mut().filter(|(last, _)| *last == id) {

@@ -2,8 +2,9 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{among, from_row, params};
+use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// In place of the hash, for an account without a password.
 pub const NO_PASSWORD: &str = "";
@@ -11,14 +12,14 @@ pub const NO_PASSWORD: &str = "";
 /// A person who can sign in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
-    pub organisation: Uuid,
-    pub id: Uuid,
+    pub organisation: OrganisationId,
+    pub id: UserId,
     /// Lower case, unique in the whole installation.
     pub email: String,
     pub role: Role,
     /// Raising it ends all sessions of the person.
     pub generation: i64,
-    pub created_at: i64,
+    pub created_at: Timestamp,
 }
 
 /// Stores a new person. Returns [`StoreError::Conflict`] if the address is taken.
@@ -42,7 +43,11 @@ pub async fn by_email(tx: &mut Tx, email: &str) -> Result<Option<(User, String)>
 }
 
 /// One person.
-pub async fn get(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<User>, StoreError> {
+pub async fn get(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: UserId,
+) -> Result<Option<User>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id, email, role, generation, created_at
         FROM users WHERE organisation_id = $1 AND id = $2";
     let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
@@ -52,8 +57,8 @@ pub async fn get(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Use
 /// The role of a person. `None` if they are suspended or gone.
 pub async fn present_role(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: UserId,
 ) -> Result<Option<Role>, StoreError> {
     const SQL: &str =
         "SELECT role FROM users WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL";
@@ -63,9 +68,9 @@ pub async fn present_role(
 /// The names of these people and programs, by id, without those that no longer exist.
 pub async fn emails(
     tx: &mut Tx,
-    organisation: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<Vec<(Uuid, String)>, StoreError> {
+    organisation: OrganisationId,
+    ids: Vec<UserId>,
+) -> Result<Vec<(UserId, String)>, StoreError> {
     let people = among!(
         tx,
         "SELECT id, email AS name FROM users WHERE organisation_id = $1 AND id ",
@@ -96,7 +101,11 @@ pub async fn emails(
 }
 
 /// Deletes a person and their sessions.
-pub(super) async fn remove(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+pub(super) async fn remove(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: UserId,
+) -> Result<(), StoreError> {
     const TABLES: [&str; 3] = [
         "DELETE FROM sessions WHERE organisation_id = $1 AND user_id = $2",
         "DELETE FROM recovery_codes WHERE organisation_id = $1 AND user_id = $2",
@@ -109,7 +118,7 @@ pub(super) async fn remove(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<
 }
 
 /// How many owners there are. Lock the organisation before you change that.
-pub async fn owners(tx: &mut Tx, organisation: Uuid) -> Result<i64, StoreError> {
+pub async fn owners(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str =
         "SELECT COUNT(*) AS n FROM users WHERE organisation_id = $1 AND role = 'owner'";
     let row = tx.fetch_optional(SQL, params![organisation]).await?;
@@ -119,8 +128,8 @@ pub async fn owners(tx: &mut Tx, organisation: Uuid) -> Result<i64, StoreError> 
 /// Stores another role, and ends the person's sessions. `access::change_role` does the rest.
 pub async fn change_role(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: UserId,
     role: Role,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE users SET role = $3, generation = generation + 1

@@ -1,7 +1,15 @@
 //! Parameters and columns, in the types that both databases have.
 
 use super::StoreError;
+use hyperverge_control_core::ids::{
+    AgentSessionId, ApiTokenId, AuditEntryId, BootId, ChannelId, ConfirmationId, CorrectionId,
+    DeliveryId, EnrollmentTokenId, GroupId, HeartbeatReportId, Id, IncidentId, MonitorId,
+    ObjectiveId, OrganisationId, ProcessId, RegionId, ReportScheduleId, RouteId, SecretId,
+    SessionId, StatusPageId, StatusPostId, SubscriberId, SuppressionId, TraceId, TrialId, UserId,
+};
+use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use sqlx::{Postgres, Row as _, Sqlite};
+use std::convert::identity;
 use uuid::Uuid;
 
 /// A statement's parameter. `None` is a typed NULL, which PostgreSQL requires.
@@ -17,6 +25,13 @@ pub enum Value {
     Uuids(Vec<Uuid>),
     /// For [`crate::among!`].
     Texts(Vec<String>),
+}
+
+impl Value {
+    /// Creates a list parameter from IDs of any kind.
+    pub fn ids(ids: impl IntoIterator<Item = impl Id>) -> Self {
+        Self::Uuids(ids.into_iter().map(Id::as_uuid).collect())
+    }
 }
 
 macro_rules! from {
@@ -45,14 +60,10 @@ from! {
     &String => Text, String::clone;
     Vec<u8> => Bytes, |v| v;
     &[u8] => Bytes, <[u8]>::to_vec;
-    Uuid => Uuid, |v| v;
-    &Uuid => Uuid, |v: &Uuid| *v;
-}
-
-impl From<Vec<Uuid>> for Value {
-    fn from(values: Vec<Uuid>) -> Self {
-        Self::Uuids(values)
-    }
+    Timestamp => Int, Timestamp::as_millis;
+    TimeDelta => Int, TimeDelta::as_millis;
+    TimestampMicros => Int, TimestampMicros::as_micros;
+    Micros => Int, Micros::as_micros;
 }
 
 impl From<Vec<String>> for Value {
@@ -62,19 +73,73 @@ impl From<Vec<String>> for Value {
 }
 
 /// A type that can be read from a column of either database.
-pub trait Column:
-    for<'r> sqlx::Decode<'r, Sqlite>
-    + sqlx::Type<Sqlite>
-    + for<'r> sqlx::Decode<'r, Postgres>
-    + sqlx::Type<Postgres>
-{
-}
-impl<T> Column for T where
-    T: for<'r> sqlx::Decode<'r, Sqlite>
+pub trait Column {
+    /// The type that the database drivers decode.
+    type Raw: for<'r> sqlx::Decode<'r, Sqlite>
         + sqlx::Type<Sqlite>
         + for<'r> sqlx::Decode<'r, Postgres>
-        + sqlx::Type<Postgres>
-{
+        + sqlx::Type<Postgres>;
+
+    fn from_raw(raw: Self::Raw) -> Self;
+}
+
+impl<T: Column> Column for Option<T> {
+    type Raw = Option<T::Raw>;
+
+    fn from_raw(raw: Self::Raw) -> Self {
+        raw.map(T::from_raw)
+    }
+}
+
+macro_rules! impl_column {
+    ($($raw:ty => $target:ty, $convert:expr;)*) => {$(
+        impl Column for $target {
+            type Raw = $raw;
+
+            fn from_raw(raw: $raw) -> Self {
+                $convert(raw)
+            }
+        }
+    )*};
+}
+
+impl_column! {
+    i64 => i64, identity;
+    i32 => i32, identity;
+    f64 => f64, identity;
+    bool => bool, identity;
+    String => String, identity;
+    Vec<u8> => Vec<u8>, identity;
+    i64 => Timestamp, Timestamp::from_millis;
+    i64 => TimeDelta, TimeDelta::from_millis;
+    i64 => TimestampMicros, TimestampMicros::from_micros;
+    i64 => Micros, Micros::from_micros;
+}
+
+/// Makes ID types usable as parameters and columns. A blanket implementation over [`Id`] would
+/// conflict with the implementations above, because the trait is defined in another crate.
+macro_rules! impl_ids {
+    ($($id:ty),* $(,)?) => {$(
+        from! {
+            $id => Uuid, Id::as_uuid;
+            &$id => Uuid, |id: &$id| id.as_uuid();
+        }
+
+        impl From<Vec<$id>> for Value {
+            fn from(ids: Vec<$id>) -> Self {
+                Self::ids(ids)
+            }
+        }
+
+        impl_column! { Uuid => $id, Id::from_uuid; }
+    )*};
+}
+
+impl_ids! {
+    AgentSessionId, ApiTokenId, AuditEntryId, BootId, ChannelId, ConfirmationId, CorrectionId,
+    DeliveryId, EnrollmentTokenId, GroupId, HeartbeatReportId, IncidentId, MonitorId, ObjectiveId,
+    OrganisationId, ProcessId, RegionId, ReportScheduleId, RouteId, SecretId, SessionId,
+    StatusPageId, StatusPostId, SubscriberId, SuppressionId, TraceId, TrialId, UserId, Uuid,
 }
 
 /// A row of a result.
@@ -94,6 +159,7 @@ impl Row {
             RowKind::Sqlite(row) => row.try_get(column),
             RowKind::Postgres(row) => row.try_get(column),
         }
+        .map(T::from_raw)
         .map_err(|error| StoreError::Column { column, source: Box::new(error) })
     }
 

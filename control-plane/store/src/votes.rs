@@ -4,9 +4,10 @@ use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::Ability;
 use hyperverge_control_core::history::{RegionAbility, Revocation};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// How many rows about the past are read, the newest ones.
 const PAST: i64 = 10_000;
@@ -15,9 +16,9 @@ const PAST: i64 = 10_000;
 /// succeeded or failed, or `None` for a refusal.
 pub async fn note_abilities(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    (region_id, agent_id): (Uuid, &str),
-    shown: &BTreeMap<(Uuid, i64), Option<i64>>,
+    organisation_id: OrganisationId,
+    (region_id, agent_id): (RegionId, &str),
+    shown: &BTreeMap<(MonitorId, i64), Option<Timestamp>>,
 ) -> Result<(), StoreError> {
     if shown.is_empty() {
         return Ok(());
@@ -38,9 +39,9 @@ pub async fn note_abilities(
 /// What is known about the present targets of these monitors, by monitor and region.
 pub async fn abilities(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<(Uuid, Uuid), Ability>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<(MonitorId, RegionId), Ability>, StoreError> {
     if monitor_ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -63,9 +64,9 @@ pub async fn abilities(
 /// What the checks of each revision of these monitors showed.
 pub async fn past_abilities(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, Vec<RegionAbility>>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Vec<RegionAbility>>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM (SELECT monitor_id, region_id, revision, able_at, has_refused,
             ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
         FROM assignments WHERE organisation_id = $1 AND (able_at IS NOT NULL OR has_refused)
@@ -79,9 +80,9 @@ pub async fn past_abilities(
 /// Begins or ends the revocation of a region, after one of its agents was revoked or has enrolled.
 pub async fn follow_agents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     // Of two agents that are revoked at once, the second must see the first.
     const LOCK: &str = "UPDATE regions SET id = id WHERE organisation_id = $1 AND id = $2";
@@ -102,8 +103,8 @@ pub async fn follow_agents(
 /// The revocations that lasted until `since` or later.
 pub async fn revocations(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    since: Timestamp,
 ) -> Result<Vec<Revocation>, StoreError> {
     const SQL: &str = "SELECT region_id, from_at, until_at FROM revocations
         WHERE organisation_id = $1 AND (until_at IS NULL OR until_at >= $2)
@@ -118,8 +119,8 @@ pub async fn revocations(
 /// The regions whose agents are all revoked.
 pub async fn revoked_regions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-) -> Result<BTreeSet<Uuid>, StoreError> {
-    let open = revocations(tx, organisation_id, i64::MAX).await?;
+    organisation_id: OrganisationId,
+) -> Result<BTreeSet<RegionId>, StoreError> {
+    let open = revocations(tx, organisation_id, Timestamp::MAX).await?;
     Ok(open.into_iter().map(|revocation| revocation.region_id).collect())
 }

@@ -1,6 +1,7 @@
 //! What the database knows about keys: their fingerprints, and who trusts which.
 
 use super::KeyKind;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
 
 /// The database has a word that this version does not know.
@@ -33,7 +34,7 @@ pub struct KnownKey {
     pub kind: KeyKind,
     pub fingerprint: String,
     pub state: KeyState,
-    pub created_at: i64,
+    pub created_at: Timestamp,
 }
 
 /// A set of fingerprints. Its text is sorted, with spaces between them.

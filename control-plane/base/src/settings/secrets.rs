@@ -3,11 +3,12 @@
 use super::Secret;
 use super::check::Checker;
 use crate::limits::SECRET_GRANTS;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::secrets::source::{Grant, Manager, SecretSource};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 /// `[secrets]`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,14 +59,14 @@ impl Default for SecretsSettings {
 
 impl SecretsSettings {
     /// The paths that allow an organisation to read `source`.
-    pub fn granted(&self, organisation: Uuid, source: &SecretSource) -> Vec<String> {
+    pub fn granted(&self, organisation: OrganisationId, source: &SecretSource) -> Vec<String> {
         let grants = self.allow.iter().filter_map(|entry| entry.parse::<Grant>().ok());
         grants.filter_map(|grant| grant.covers(organisation, source)).collect()
     }
 
     /// `refresh` in ms.
-    pub fn refresh_ms(&self) -> i64 {
-        i64::try_from(self.refresh.as_millis()).unwrap_or(i64::MAX)
+    pub fn refresh_ms(&self) -> TimeDelta {
+        TimeDelta::from_std(self.refresh.0)
     }
 
     /// What the operator must still set before a manager can be read.

@@ -3,8 +3,10 @@
 mod subjects;
 
 use futures_util::future::BoxFuture;
+use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{AlertSnapshot, RETURN_MS, RecipientResolver};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::alerts::marks::{self, StoredMark};
 use hyperverge_control_store::{
     StoreError, Tx, alerts, channels, groups, incidents, intents, objectives, presence,
@@ -12,7 +14,6 @@ use hyperverge_control_store::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use uuid::Uuid;
 
 pub use subjects::{affected, monitor_facts};
 
@@ -23,16 +24,16 @@ pub type LoadedAlerts = (AlertSnapshot, Vec<StoredMark>, RecipientResolver);
 /// and ends with the last comparison.
 pub fn load_alerts(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: Vec<Uuid>,
-    times: Range<i64>,
+    organisation_id: OrganisationId,
+    incidents: Vec<IncidentId>,
+    times: Range<Timestamp>,
 ) -> BoxFuture<'_, Result<LoadedAlerts, StoreError>> {
     Box::pin(async move {
         let (mut snapshot, marks) = related(tx, organisation_id, incidents).await?;
         snapshot.announced_since = marks.iter().filter_map(|(_, it)| it.announced_since).min();
         let recipients = channels::recipients(tx, organisation_id, times.start).await?;
         add_facts(tx, organisation_id, &mut snapshot, times.start).await?;
-        let all = times.start..times.end + 1;
+        let all = times.start..times.end + TimeDelta::MILLISECOND;
         snapshot.paging.suppressions = suppressions::within(tx, organisation_id, &all).await?;
         if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
             add_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
@@ -44,8 +45,8 @@ pub fn load_alerts(
 /// The incidents with their groups and alerts. Marks are read before what they stand for.
 async fn related(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    mut next: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    mut next: Vec<IncidentId>,
 ) -> Result<(AlertSnapshot, Vec<StoredMark>), StoreError> {
     let (mut snapshot, mut found_marks, mut held) =
         (AlertSnapshot::default(), Vec::new(), BTreeMap::new());
@@ -63,12 +64,12 @@ async fn related(
             );
         }
         snapshot.groups.extend(led.into_iter().map(|group| (group.id, group)));
-        let ids: Vec<Uuid> = new.iter().map(|it| it.id).collect();
+        let ids: Vec<IncidentId> = new.iter().map(|it| it.id).collect();
         let rows = alerts::members(tx, organisation_id, &ids).await?;
         let others =
             new.iter().filter_map(|it| it.group_id).filter(|id| !snapshot.groups.contains_key(id));
-        let others: BTreeSet<Uuid> = others.collect();
-        let mut named: BTreeSet<Uuid> =
+        let others: BTreeSet<GroupId> = others.collect();
+        let mut named: BTreeSet<IncidentId> =
             rows.iter().flat_map(|row| [row.incident_id, row.key.lead]).collect();
         held.extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
         snapshot.paging.incidents.extend(new.into_iter().map(|it| (it.id, it)));
@@ -85,9 +86,9 @@ async fn related(
 
 async fn add_facts(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     snapshot: &mut AlertSnapshot,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let paging = &mut snapshot.paging;
     let (incidents, ids) = (&paging.incidents, Vec::from_iter(paging.incidents.keys().copied()));
@@ -105,7 +106,7 @@ async fn add_facts(
     paging.affected = affected(tx, organisation_id, &open).await?;
     snapshot.returned_at = presence::returned_at(tx, now - RETURN_MS, now).await?;
     let doubted = open.iter().filter_map(|it| snapshot.returned_at.and(it.monitor_id()));
-    let doubted: Vec<Uuid> = doubted.collect();
+    let doubted: Vec<MonitorId> = doubted.collect();
     paging.monitors = monitor_facts(tx, organisation_id, incidents, &doubted, now).await?;
     paging.objectives = objectives::of_incidents(tx, organisation_id, incidents).await?;
     Ok(())
@@ -113,18 +114,20 @@ async fn add_facts(
 
 async fn add_pauses(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     snapshot: &mut AlertSnapshot,
-    until: i64,
+    until: Timestamp,
 ) -> Result<(), StoreError> {
     let open = snapshot.paging.incidents.values();
     let open = open.filter(|it| it.resolved_at.is_none() && it.is_announced());
     let from = open.clone().map(|it| it.announcement.map_or(it.opened_at, |it| it.at)).min();
     if let Some(range) = from.map(|from| from..until).filter(|range| !range.is_empty()) {
-        let monitors: BTreeSet<Uuid> = open.filter_map(Incident::monitor_id).collect();
+        let monitors: BTreeSet<MonitorId> = open.filter_map(Incident::monitor_id).collect();
         let monitors = monitors.into_iter().collect();
-        snapshot.paused = suppressions::covering(tx, organisation_id, monitors, &range).await?;
-        snapshot.paused.extend(suppressions::of_incidents(tx, organisation_id, &range).await?);
+        let by_monitor = suppressions::covering(tx, organisation_id, monitors, &range).await?;
+        let by_incident = suppressions::of_incidents(tx, organisation_id, &range).await?;
+        snapshot.paused = by_monitor.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
+        snapshot.paused.extend(by_incident.into_iter().map(|(id, times)| (id.as_uuid(), times)));
     }
     Ok(())
 }

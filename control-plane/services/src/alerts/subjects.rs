@@ -1,30 +1,31 @@
 //! Reads what notifications depend on and say about the subjects of incidents.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::incident::fleet::is_absence;
 use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, assignments, heartbeats, monitors, states};
 use hyperverge_protocol::monitor::Kind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// The monitors of these incidents. Verdicts of the `speaking` ones are counted again, because the
 /// stored verdict may rest on results that are too old.
 pub async fn monitor_facts(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: &BTreeMap<Uuid, Incident>,
-    speaking: &[Uuid],
-    now: i64,
-) -> Result<BTreeMap<Uuid, MonitorFacts>, StoreError> {
-    let ids: BTreeSet<Uuid> = incidents.values().filter_map(Incident::monitor_id).collect();
-    let ids: Vec<Uuid> = ids.into_iter().collect();
+    organisation_id: OrganisationId,
+    incidents: &BTreeMap<IncidentId, Incident>,
+    speaking: &[MonitorId],
+    now: Timestamp,
+) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
+    let ids: BTreeSet<MonitorId> = incidents.values().filter_map(Incident::monitor_id).collect();
+    let ids: Vec<MonitorId> = ids.into_iter().collect();
     let specs = monitors::newest_specs(tx, organisation_id, ids.clone()).await?;
     let states = states::verdicts(tx, organisation_id, ids).await?;
-    let mut verdicts: BTreeMap<Uuid, Verdict> =
+    let mut verdicts: BTreeMap<MonitorId, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
     let (mut in_doubt, mut revised, mut failed) =
         (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
@@ -58,9 +59,9 @@ pub async fn monitor_facts(
 /// database or a channel.
 pub async fn affected(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     waiting: &[&Incident],
-) -> Result<BTreeMap<Uuid, AffectedMonitors>, StoreError> {
+) -> Result<BTreeMap<IncidentId, AffectedMonitors>, StoreError> {
     let offline = waiting.iter().filter(|one| {
         let offline = one.scope == Scope::Global && is_absence(one.cause.as_deref());
         one.monitor_id().is_none()

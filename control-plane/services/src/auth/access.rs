@@ -6,14 +6,15 @@
 
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::identity;
 use jsonwebtoken::crypto::{CryptoProvider, JwtSigner, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{Error, ErrorKind};
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use uuid::Uuid;
 
 /// How long an access token is valid.
 pub const LIFETIME: Duration = Duration::from_secs(15 * 60);
@@ -33,15 +34,15 @@ pub struct Claims {
     pub iat: u64,
     pub exp: u64,
     /// The user.
-    pub sub: Uuid,
+    pub sub: UserId,
     /// The organisation.
-    pub org: Uuid,
+    pub org: OrganisationId,
     pub role: Role,
     /// The user's generation when the token was created. Raising it ends the token.
     #[serde(rename = "gen")]
     pub generation: i64,
     /// The family of refresh tokens to which it belongs.
-    pub sid: Uuid,
+    pub sid: SessionId,
 }
 
 /// Why a token was not created or not accepted.
@@ -78,14 +79,14 @@ impl AccessTokens {
     /// A token for a signed-in user. `now_ms` is wall-clock time.
     pub fn issue(
         &self,
-        organisation: Uuid,
-        user: Uuid,
+        organisation: OrganisationId,
+        user: UserId,
         role: Role,
         generation: i64,
-        family: Uuid,
-        now_ms: i64,
+        family: SessionId,
+        now_ms: Timestamp,
     ) -> Result<String, AccessError> {
-        let iat = u64::try_from(now_ms / 1_000).unwrap_or(0);
+        let iat = u64::try_from(now_ms.as_secs()).unwrap_or(0);
         let claims = Claims {
             iss: ISSUER.into(),
             aud: AUDIENCE.into(),
@@ -177,6 +178,7 @@ mod tests {
     use super::*;
     use base64::Engine;
     use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+    use uuid::Uuid;
 
     fn tokens(seed: u8) -> AccessTokens {
         AccessTokens::new(Keys::generate(
@@ -184,7 +186,7 @@ mod tests {
         ))
     }
 
-    fn issue(tokens: &AccessTokens, now_ms: i64) -> String {
+    fn issue(tokens: &AccessTokens, now_ms: Timestamp) -> String {
         let id = Uuid::from_u128(7);
         tokens.issue(id, id, Role::Editor, 3, id, now_ms).expect("issues")
     }

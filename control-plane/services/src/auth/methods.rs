@@ -2,16 +2,16 @@
 
 use super::oidc;
 use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, accounts, identities};
-use uuid::Uuid;
 
 /// Whether the provider serves this organisation.
 pub async fn has_provider(
     tx: &mut Tx,
     settings: &OidcSettings,
-    organisation: Uuid,
+    organisation: OrganisationId,
 ) -> Result<bool, StoreError> {
     Ok(!settings.issuer.is_empty() && oidc::organisation(tx, settings).await? == Some(organisation))
 }
@@ -21,7 +21,7 @@ pub async fn has_provider(
 pub async fn allows_passwords(
     tx: &mut Tx,
     settings: &OidcSettings,
-    organisation: Uuid,
+    organisation: OrganisationId,
 ) -> Result<bool, StoreError> {
     Ok(settings.passwords || !has_provider(tx, settings, organisation).await?)
 }

@@ -10,12 +10,13 @@ use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::rate_limit::{Buckets, Rate};
 use hyperverge_control_core::status_page::PagePassword;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-use uuid::Uuid;
 
 const RATE: Rate = Rate::per_minute(STATUS_GUESSES);
 
@@ -37,7 +38,7 @@ pub struct PageGuard {
     digests: RecentPasswords,
     /// By the stored hash.
     right: Mutex<BTreeMap<String, Digest>>,
-    guesses: Mutex<Buckets<(Uuid, Network)>>,
+    guesses: Mutex<Buckets<(StatusPageId, Network)>>,
     began: Instant,
 }
 
@@ -58,7 +59,7 @@ impl PageGuard {
     /// so that a thousand at once cannot pass.
     pub async fn check(
         &self,
-        visitor: (Uuid, Network),
+        visitor: (StatusPageId, Network),
         stored: &PagePassword,
         entered: &str,
     ) -> Result<(), Refusal> {
@@ -94,15 +95,17 @@ impl PageGuard {
 }
 
 /// A text that admits its holder before `until`, for as long as the page has this password.
-pub fn pass(keys: &Keys, stored: &PagePassword, until: i64) -> String {
-    BASE64_URL_SAFE_NO_PAD.encode(keys.seal(place(stored).as_bytes(), &until.to_be_bytes()))
+pub fn pass(keys: &Keys, stored: &PagePassword, until: Timestamp) -> String {
+    BASE64_URL_SAFE_NO_PAD
+        .encode(keys.seal(place(stored).as_bytes(), &until.as_millis().to_be_bytes()))
 }
 
 /// Whether `text` is such a pass at `now`.
-pub fn is_pass(keys: &Keys, stored: &PagePassword, text: &str, now: i64) -> bool {
+pub fn is_pass(keys: &Keys, stored: &PagePassword, text: &str, now: Timestamp) -> bool {
     let sealed = BASE64_URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
     let until = keys.open_sealed(place(stored).as_bytes(), &sealed).unwrap_or_default();
-    <[u8; 8]>::try_from(until).is_ok_and(|until| now < i64::from_be_bytes(until))
+    <[u8; 8]>::try_from(until)
+        .is_ok_and(|until| now < Timestamp::from_millis(i64::from_be_bytes(until)))
 }
 
 fn place(stored: &PagePassword) -> String {

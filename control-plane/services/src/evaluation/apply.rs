@@ -4,28 +4,29 @@ use super::large::OutageSize;
 use super::{EvaluationSummary, LoadedMonitor, load};
 use crate::spans::IncidentEvent;
 use hyperverge_control_core::evaluation::evaluate;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::{EventKind, Track};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::record::MarkReason;
 use hyperverge_control_store::states::{self, Outlook, Place};
 use hyperverge_control_store::{StoreError, Tx, record};
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Writes region states, verdicts and incidents. Takes the incident changes out of `monitors`, and
 /// leaves the rest for the decision about confirmation checks.
 pub async fn apply(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     monitors: &mut [LoadedMonitor],
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = write(tx, organisation_id, monitors, now).await?;
     let warning = monitors.iter().filter(|one| one.changes.has_warning_left);
-    let ids: Vec<Uuid> = warning.map(|one| one.snapshot.state.monitor_id).collect();
+    let ids: Vec<MonitorId> = warning.map(|one| one.snapshot.state.monitor_id).collect();
     if !ids.is_empty() {
         let locked = states::lock(tx, organisation_id, ids).await?;
         let mut again = load(tx, organisation_id, locked).await?;
@@ -39,9 +40,9 @@ pub async fn apply(
 
 async fn write(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     monitors: &mut [LoadedMonitor],
-    now: i64,
+    now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let (mut rows, mut steady, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
     let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());

@@ -2,6 +2,7 @@
 
 use hyperverge_control_core::incident::{Condition, Ending, channel as condition};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{StoreError, Tx, deliveries};
@@ -9,7 +10,11 @@ use hyperverge_logging::warn;
 use serde_json::json;
 
 /// Resolves the incident of a channel that is being deleted.
-pub async fn report_no_more(tx: &mut Tx, channel: &Channel, now: i64) -> Result<(), StoreError> {
+pub async fn report_no_more(
+    tx: &mut Tx,
+    channel: &Channel,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     follow(tx, channel, condition::unwatched(&channel.name, Ending::Deleted), now).await.map(drop)
 }
 
@@ -17,7 +22,7 @@ pub async fn report_no_more(tx: &mut Tx, channel: &Channel, now: i64) -> Result<
 pub async fn evaluate_channel(
     tx: &mut Tx,
     channel: &Channel,
-    now: i64,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     let (organisation, name, id) = (channel.organisation_id, &channel.name, channel.id.to_string());
     let open = incidents::open_of(tx, organisation, SubjectKind::Channel, &id).await?;
@@ -50,7 +55,7 @@ async fn follow(
     tx: &mut Tx,
     channel: &Channel,
     condition: Condition,
-    now: i64,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     let (id, name) = (channel.id.to_string(), channel.name.clone());
     let (subject, organisation) =

@@ -7,9 +7,10 @@ use super::LoadedMonitor;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::confirmation::WINDOW_MS;
 use hyperverge_control_core::evaluation::{ConfirmationBudget, confirm};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, confirmations, organisations};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// What was asked, for metrics and for tasks to wake after the commit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -34,19 +35,20 @@ impl Confirmed {
 /// Asks all regions of each monitor that began to fail, or is due to be checked again.
 pub async fn ask(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     monitors: &[LoadedMonitor],
-    now: i64,
+    now: Timestamp,
 ) -> Result<Confirmed, StoreError> {
     let began = monitors.iter().filter(|monitor| monitor.changes.may_ask());
-    let ids: Vec<Uuid> = began.clone().map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
+    let ids: Vec<MonitorId> =
+        began.clone().map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
     let mut confirmed = Confirmed::default();
     if ids.is_empty() {
         return Ok(confirmed);
     }
     let mut budget = recent(tx, organisation_id, now).await?;
     let wanted = began.clone().filter(|one| budget.has_room(&one.snapshot.monitor, &one.changes));
-    let wanted: Vec<Uuid> = wanted.map(|one| one.snapshot.monitor.monitor_id).collect();
+    let wanted: Vec<MonitorId> = wanted.map(|one| one.snapshot.monitor.monitor_id).collect();
     // In a large outage the limits are mostly reached, and a refusal needs no lock.
     if !wanted.is_empty() {
         organisations::lock(tx, organisation_id).await?;
@@ -70,8 +72,8 @@ pub async fn ask(
 /// A budget that has only the counts of recent confirmations.
 pub(super) async fn recent(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
 ) -> Result<ConfirmationBudget, StoreError> {
     let recent = confirmations::recent(tx, organisation_id, now.saturating_sub(WINDOW_MS)).await?;
     Ok(ConfirmationBudget { recent, ..ConfirmationBudget::default() })

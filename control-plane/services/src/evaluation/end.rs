@@ -4,25 +4,26 @@ use super::EvaluationSummary;
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::Outdated;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::{Ending, end as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx, confirmations, record};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Resets the monitor's verdict and region states, and resolves its incidents. Call this in the
 /// transaction of the change, before the row of a deleted monitor is removed. Wake the correlator
 /// after the commit if [`EvaluationSummary::intents`] is above 0.
 pub async fn end(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     spec: &MonitorSpec,
     ending: Ending,
-    now: i64,
+    now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     end_all(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
 }
@@ -30,17 +31,17 @@ pub async fn end(
 /// Like [`end`], for any number of monitors.
 pub fn end_all<'a>(
     tx: &'a mut Tx,
-    organisation_id: Uuid,
-    monitors: &'a [(Uuid, &'a MonitorSpec)],
+    organisation_id: OrganisationId,
+    monitors: &'a [(MonitorId, &'a MonitorSpec)],
     ending: Ending,
-    now: i64,
+    now: Timestamp,
 ) -> BoxFuture<'a, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
-        let ids: Vec<Uuid> = monitors.iter().map(|(id, _)| *id).collect();
+        let ids: Vec<MonitorId> = monitors.iter().map(|(id, _)| *id).collect();
         let locked = states::lock(tx, organisation_id, ids.clone()).await?;
         let mut summary =
             EvaluationSummary { verdicts: locked.len(), ..EvaluationSummary::default() };
-        let mut recovered: BTreeMap<Uuid, i64> =
+        let mut recovered: BTreeMap<MonitorId, Timestamp> =
             locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
         let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
         reset(tx, organisation_id, locked, now).await?;
@@ -52,7 +53,7 @@ pub fn end_all<'a>(
         let kind = SubjectKind::Monitor;
         // An outage, the warning before it, and the warning of a certificate.
         for of_certificates in [false, false, true] {
-            let ids = ids.iter().map(Uuid::to_string).collect();
+            let ids = ids.iter().map(MonitorId::to_string).collect();
             let mut found =
                 incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
             let (mut changes, mut ends) = (Vec::new(), Vec::new());
@@ -94,9 +95,9 @@ pub fn end_all<'a>(
 /// Makes the verdicts unknown, and forgets the recent checks.
 async fn reset(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     locked: Vec<MonitorState>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let unknown = |state: MonitorState| MonitorState {
         generation: state.generation + 1,

@@ -3,17 +3,18 @@
 use super::{EvaluationSummary, LoadedMonitor, apply, load};
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::evaluation::{self as core, WaitRefusal};
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::{StoreError, Tx, states};
-use uuid::Uuid;
 
 /// Writes nothing if it refuses. `by` names the person. Wake the correlator after the commit.
 pub fn end_wait<'a>(
     tx: &'a mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     incident: &'a Incident,
     by: &'a str,
-    group_wait_ms: i64,
+    group_wait_ms: TimeDelta,
 ) -> BoxFuture<'a, Result<Result<EvaluationSummary, WaitRefusal>, StoreError>> {
     Box::pin(async move {
         let locked =

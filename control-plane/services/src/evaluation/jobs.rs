@@ -4,29 +4,30 @@ use super::{EvaluationSummary, evaluate_locked};
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::heartbeat::{Reported, Standing, standing};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::NO_DATA_AFTER_MS;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::heartbeats::JobReport;
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx, heartbeats};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
-use uuid::Uuid;
 
 /// Evaluates these monitors, and stores when each may change next without a report.
 pub fn evaluate_jobs(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     locked: Vec<MonitorState>,
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
-        let ids: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
+        let ids: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
         let summary = evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await?;
         let reported = heartbeats::reported(tx, organisation_id, ids.clone()).await?;
         for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
             let known = reported.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
             let look_at =
-                known.map_or(i64::MAX, |known| next_look(&standing(&spec, known, now), now));
+                known.map_or(Timestamp::MAX, |known| next_look(&standing(&spec, known, now), now));
             heartbeats::look_at(tx, organisation_id, id, look_at).await?;
         }
         Ok(summary)
@@ -36,9 +37,9 @@ pub fn evaluate_jobs(
 /// Stores a report as of its arrival, and evaluates the job. `None` if the job does not exist.
 pub async fn add_report(
     tx: &mut Tx,
-    job @ (organisation_id, _): (Uuid, Uuid),
+    job @ (organisation_id, _): (OrganisationId, MonitorId),
     report: &JobReport,
-    group_wait_ms: i64,
+    group_wait_ms: TimeDelta,
 ) -> Result<Option<EvaluationSummary>, StoreError> {
     let Some(LockedJob { locked, spec, mut reported, mut summary }) =
         lock_job(tx, job, group_wait_ms, report.at).await?
@@ -56,9 +57,9 @@ pub async fn add_report(
 /// `at` that time and nobody has noticed yet, it is evaluated first, so that this does not count as up.
 pub async fn lock_job(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
-    group_wait_ms: i64,
-    at: i64,
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
+    group_wait_ms: TimeDelta,
+    at: Timestamp,
 ) -> Result<Option<LockedJob>, StoreError> {
     let mut locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
     let reported =
@@ -85,7 +86,7 @@ pub struct LockedJob {
 }
 
 /// When the job's state may change, or its lack of data is worth a notification.
-fn next_look(standing: &Standing, now: i64) -> i64 {
+fn next_look(standing: &Standing, now: Timestamp) -> Timestamp {
     let no_data = standing.no_data.as_ref();
     let notified_at = no_data.map(|it| it.missing_since.saturating_add(NO_DATA_AFTER_MS));
     notified_at.filter(|at| *at > now).map_or(standing.look_at, |at| at.min(standing.look_at))

@@ -5,8 +5,9 @@ use crate::limits::{HUGE_OUTAGE, LARGE_OUTAGE};
 use hyperverge_control_core::evaluation::{
     ConfirmationBudget, Rechecks, unchanged_until, wait_for_regions,
 };
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, states};
-use uuid::Uuid;
 
 pub(super) enum OutageSize {
     Small,
@@ -19,9 +20,9 @@ pub(super) enum OutageSize {
 impl OutageSize {
     pub(super) async fn read(
         tx: &mut Tx,
-        organisation_id: Uuid,
+        organisation_id: OrganisationId,
         monitors: &[LoadedMonitor],
-        now: i64,
+        now: Timestamp,
     ) -> Result<Self, StoreError> {
         if monitors.len() < LARGE_OUTAGE {
             return Ok(Self::Small);
@@ -41,7 +42,11 @@ impl OutageSize {
     }
 
     /// Calls [`wait_for_regions`] unless the outage is small.
-    pub(super) fn wait_for_regions(&self, one: &mut LoadedMonitor, now: i64) -> Option<i64> {
+    pub(super) fn wait_for_regions(
+        &self,
+        one: &mut LoadedMonitor,
+        now: Timestamp,
+    ) -> Option<Timestamp> {
         match self {
             Self::Small => None,
             _ => wait_for_regions(&one.snapshot.monitor, &mut one.changes, now),
@@ -49,10 +54,11 @@ impl OutageSize {
     }
 
     /// Until when an evaluated monitor needs no other evaluation, or 0.
-    pub(super) fn unchanged_until(&self, one: &LoadedMonitor, now: i64) -> i64 {
+    pub(super) fn unchanged_until(&self, one: &LoadedMonitor, now: Timestamp) -> Timestamp {
         match self {
-            Self::Small => 0,
-            _ => unchanged_until(&one.snapshot, &one.changes, self.rechecks(one), now).unwrap_or(0),
+            Self::Small => Timestamp::UNIX_EPOCH,
+            _ => unchanged_until(&one.snapshot, &one.changes, self.rechecks(one), now)
+                .unwrap_or(Timestamp::UNIX_EPOCH),
         }
     }
 }

@@ -2,12 +2,12 @@
 
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::{MonitorChanges, MonitorSnapshot};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// A monitor between loading and writing.
 #[derive(Debug)]
@@ -22,17 +22,17 @@ pub struct LoadedMonitor {
 /// Loads the monitors that [`states::lock`] returned, without deleted ones.
 pub async fn load(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     locked: Vec<MonitorState>,
 ) -> Result<Vec<LoadedMonitor>, StoreError> {
-    let ids: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
+    let ids: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
     let unknown = locked.iter().filter(|state| state.verdict == Verdict::Unknown);
     let unknown = unknown.map(|state| state.monitor_id).collect();
     let delays = states::delayed_until(tx, organisation_id, unknown).await?;
-    let mut states: BTreeMap<Uuid, MonitorState> =
+    let mut states: BTreeMap<MonitorId, MonitorState> =
         locked.into_iter().map(|state| (state.monitor_id, state)).collect();
     let watched = states::watched(tx, organisation_id, &ids).await?;
-    let subjects = ids.iter().map(Uuid::to_string).collect();
+    let subjects = ids.iter().map(MonitorId::to_string).collect();
     let mut open =
         incidents::open_of_all(tx, organisation_id, SubjectKind::Monitor, subjects).await?;
     let loaded = watched.into_iter().filter_map(|monitor| {

@@ -23,9 +23,10 @@ mod summary;
 
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::evaluation as core;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx};
-use uuid::Uuid;
 
 pub use apply::apply;
 pub use channels::{evaluate_channel, report_no_more};
@@ -38,10 +39,10 @@ pub use summary::EvaluationSummary;
 /// Locks and evaluates these monitors.
 pub async fn evaluate(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    group_wait_ms: i64,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let locked = states::lock(tx, organisation_id, monitor_ids).await?;
     evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await
@@ -50,10 +51,10 @@ pub async fn evaluate(
 /// Evaluates the monitors that [`states::lock`] returned.
 pub fn evaluate_locked(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     locked: Vec<MonitorState>,
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
         let mut monitors = load(tx, organisation_id, locked).await?;
@@ -68,10 +69,10 @@ pub fn evaluate_locked(
 /// returns how many rounds of checks it has asked for. Monitors that are locked stay due for the next call.
 pub fn evaluate_and_recheck(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    group_wait_ms: i64,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> BoxFuture<'_, Result<(EvaluationSummary, u64), StoreError>> {
     Box::pin(async move {
         let locked = states::lock_available(tx, organisation_id, monitor_ids).await?;

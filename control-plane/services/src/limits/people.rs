@@ -1,5 +1,6 @@
 //! Limits of accounts, tokens and the sign-in provider.
 
+use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// People and open invitations of an organisation.
@@ -11,8 +12,8 @@ pub const FETCHED_BYTES: usize = 1024 * 1024;
 /// The longest `sub` of OpenID Connect, bytes.
 pub const SUBJECT_BYTES: usize = 255;
 /// When the sign-in provider is asked again after it gave no answer about the person, ms.
-pub const PROVIDER_RETRY_MS: i64 = 3_600_000;
+pub const PROVIDER_RETRY_MS: TimeDelta = TimeDelta::from_hours(1);
 /// People about whom it is asked in one round.
 pub const PROVIDER_CHECKS: usize = 100;
 /// How long its answer confirms a person, ms.
-pub const CONFIRMED_FOR_MS: i64 = 2 * super::PROVIDER_CHECK_MS;
+pub const CONFIRMED_FOR_MS: TimeDelta = super::PROVIDER_CHECK_MS.saturating_mul(2);

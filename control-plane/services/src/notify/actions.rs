@@ -7,7 +7,9 @@ use crate::limits::ACTION_LINK;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{ChannelId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{Link, Notice, NoticeKind};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use uuid::Uuid;
 
 /// The encryption binds a link to this purpose.
@@ -18,25 +20,25 @@ const ACTIONS: [(&str, &str); 2] = [("Acknowledge", "acknowledge"), ("Silence", 
 /// What a link allows its reader to act on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ActionTicket {
-    pub organisation: Uuid,
-    pub incident: Uuid,
-    pub channel: Uuid,
+    pub organisation: OrganisationId,
+    pub incident: IncidentId,
+    pub channel: ChannelId,
     /// The link works before this time, ms.
-    pub until: i64,
+    pub until: Timestamp,
 }
 
 /// The links of a notification that was created at `now`. Each attempt sends the same ones.
 pub fn action_links(
     keys: &Keys,
     public_url: &str,
-    (organisation, channel): (Uuid, Uuid),
+    (organisation, channel): (OrganisationId, ChannelId),
     notice: &Notice,
-    now: i64,
+    now: Timestamp,
 ) -> Vec<Link> {
     if notice.kind == NoticeKind::Resolved || notice.collected.is_some() {
         return Vec::new();
     }
-    let until = now.saturating_add(i64::try_from(ACTION_LINK.as_millis()).unwrap_or(i64::MAX));
+    let until = now.saturating_add(TimeDelta::from_std(ACTION_LINK));
     let token = ActionTicket { organisation, incident: notice.incident_id, channel, until };
     let (token, base) = (token.seal(keys), public_url.trim_end_matches('/'));
     // A silence names one monitor, but a group has several.
@@ -49,9 +51,9 @@ pub fn action_links(
 
 impl ActionTicket {
     fn seal(&self, keys: &Keys) -> String {
-        let ids = [self.organisation, self.incident, self.channel];
+        let ids = [self.organisation.as_uuid(), self.incident.as_uuid(), self.channel.as_uuid()];
         let mut plain: Vec<u8> = ids.iter().flat_map(|id| id.into_bytes()).collect();
-        plain.extend(self.until.to_be_bytes());
+        plain.extend(self.until.as_millis().to_be_bytes());
         URL_SAFE_NO_PAD.encode(keys.seal_repeatably(PLACE, &plain))
     }
 
@@ -61,7 +63,12 @@ impl ActionTicket {
         let (ids, until) = plain.split_at_checked(48)?;
         let id = |at: usize| Uuid::from_slice(&ids[at * 16..(at + 1) * 16]).ok();
         let until = i64::from_be_bytes(until.try_into().ok()?);
-        Some(Self { organisation: id(0)?, incident: id(1)?, channel: id(2)?, until })
+        Some(Self {
+            organisation: OrganisationId::from_uuid(id(0)?),
+            incident: IncidentId::from_uuid(id(1)?),
+            channel: ChannelId::from_uuid(id(2)?),
+            until: Timestamp::from_millis(until),
+        })
     }
 }
 
@@ -72,9 +79,12 @@ mod tests {
     #[test]
     fn a_link_opens_only_as_it_was_made() {
         let keys = Keys::generate(&mut hyperverge_control_base::clock::rng());
-        let ids = [1, 2, 3].map(Uuid::from_u128);
-        let ticket =
-            ActionTicket { organisation: ids[0], incident: ids[1], channel: ids[2], until: 4 };
+        let ticket = ActionTicket {
+            organisation: OrganisationId::from_u128(1),
+            incident: IncidentId::from_u128(2),
+            channel: ChannelId::from_u128(3),
+            until: Timestamp::from_millis(4),
+        };
         let token = ticket.seal(&keys);
         assert_eq!(ActionTicket::open(&keys, &token), Some(ticket));
         assert_eq!(

@@ -12,10 +12,12 @@ use crate::shared::Shared;
 use crate::spans::{DeliveryTrace, Exporter};
 use futures_util::FutureExt;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{
     AfterAttempt, AttemptResult, ChannelKind, Circumstances, Content, Next, Outgoing, compose,
     in_time_zone,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries::{self, Claimed, Opening};
 use hyperverge_control_store::{StoreError, Tx};
@@ -25,7 +27,6 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// A claimed delivery with everything needed to send it.
 #[derive(Debug)]
@@ -41,7 +42,7 @@ pub(super) struct Attempt {
 /// What the dispatcher needs to know about a finished attempt.
 #[derive(Debug)]
 pub(super) struct Ended {
-    pub(super) channel: (Uuid, Uuid),
+    pub(super) channel: (OrganisationId, ChannelId),
     /// The receiver asked for this pause.
     pub(super) quiet: Option<Duration>,
 }
@@ -67,7 +68,7 @@ pub(super) async fn gather(
     tx: &mut Tx,
     exporter: Option<&Exporter>,
     claimed: Claimed,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Known, StoreError> {
     let delivery = &claimed.delivery;
     let mut circumstances = Circumstances {
@@ -249,21 +250,20 @@ async fn record(
     }
 }
 
-fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &AfterAttempt, now: i64) {
+fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &AfterAttempt, now: Timestamp) {
     let delivery = &attempt.claimed.delivery;
     let error = after.error.as_deref().unwrap_or_default();
     let kind = attempt.kind.as_str();
     let trace_id = attempt.trace.map(|it| it.context.trace_id_hex());
     match after.next {
         Next::Delivered => {
-            let delay = now.saturating_sub(delivery.replayed_at.unwrap_or(delivery.created_at));
-            let delay = u64::try_from(delay).unwrap_or(0);
-            let seconds = Duration::from_millis(delay).as_secs_f64();
+            let delay = now.saturating_since(delivery.replayed_at.unwrap_or(delivery.created_at));
+            let seconds = delay.to_std().as_secs_f64();
             shared.metrics.notifier_page_delay_seconds.observe(seconds);
             info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
         }
         Next::RetryAt(at) => {
-            warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_sub(now), "a delivery failed and will be tried again");
+            warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_since(now).as_millis(), "a delivery failed and will be tried again");
         }
         Next::Dead => {
             error!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, "a delivery is a dead letter");

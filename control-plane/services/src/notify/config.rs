@@ -3,6 +3,7 @@
 use super::signing::SigningKeys;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::notification::ChannelConfig;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channel_secrets::sent_config;
 use hyperverge_control_store::channels::Channel;
 
@@ -16,7 +17,7 @@ pub(super) struct OpenChannel {
 
 impl OpenChannel {
     /// Decrypts the secrets, or explains why that fails. `now` is in ms.
-    pub(super) fn open(keys: &Keys, channel: &Channel, now: i64) -> Result<Self, String> {
+    pub(super) fn open(keys: &Keys, channel: &Channel, now: Timestamp) -> Result<Self, String> {
         let config = sent_config(keys, channel).map_err(|error| error.to_string())?;
         let is_signed = channel.kind().info().is_signed;
         let signing = is_signed.then(|| SigningKeys::open(keys, channel, now));

@@ -14,7 +14,9 @@ use crate::shared::Shared;
 use futures_util::FutureExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId, ProcessId};
 use hyperverge_control_core::notification::{AfterAttempt, Next};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, Claim, Claimed};
 use hyperverge_control_store::{StoreError, Tx};
@@ -26,7 +28,6 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// The time limits of deliveries. Tests use shorter ones than the defaults.
 #[derive(Debug, Clone, Copy)]
@@ -56,7 +57,7 @@ impl Default for Pace {
 }
 
 /// A channel by organisation and id.
-type ChannelKey = (Uuid, Uuid);
+type ChannelKey = (OrganisationId, ChannelId);
 
 /// The delivery task of one process.
 #[derive(Debug)]
@@ -66,7 +67,7 @@ pub struct Notifier {
     outcomes: Arc<Outcomes>,
     settings: Option<watch::Receiver<Arc<Settings>>>,
     pace: Pace,
-    holder: Uuid,
+    holder: ProcessId,
     pauses: DatabasePauses,
     running: JoinSet<Ended>,
     busy: BTreeMap<ChannelKey, usize>,
@@ -199,7 +200,7 @@ impl Notifier {
         if is_stalled {
             return Ok(());
         }
-        let done = Duration::from_millis(u64::try_from(clock::wall_ms()).unwrap_or(0));
+        let done = (clock::wall_ms() - Timestamp::UNIX_EPOCH).to_std();
         let last = &self.shared.metrics.task_last_success_timestamp_seconds;
         last.with_label_values(&["delivery"]).set(done.as_secs_f64());
         Ok(())
@@ -260,7 +261,7 @@ impl Notifier {
         &self,
         tx: &mut Tx,
         key: ChannelKey,
-        now: i64,
+        now: Timestamp,
     ) -> Result<Option<Channel>, StoreError> {
         let channel = channels::get(tx, key.0, key.1).await?;
         let why = match &channel {

@@ -13,6 +13,7 @@ use super::connect::Connector;
 use super::sender::{NotifyError, Progress};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpServer;
+use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing};
 use letter::LetterError;
 use lettre::message::{Mailbox, Message, MultiPart};
@@ -20,7 +21,6 @@ use oauth::AccessTokens;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
-use uuid::Uuid;
 
 /// The places for connections, by server and limit. All senders of the process share them.
 static PLACES: Mutex<BTreeMap<(String, u32), Arc<Places>>> = Mutex::new(BTreeMap::new());
@@ -74,7 +74,7 @@ impl EmailSender {
     /// Sends a mail that is no alert. `head` is its id, its recipient and its subject.
     pub(super) async fn send_parts(
         &self,
-        head: (Uuid, &str, &str),
+        head: (DeliveryId, &str, &str),
         body: MultiPart,
     ) -> AttemptResult {
         let message = letter::begin(head, &self.from).and_then(|head| Ok(head.multipart(body)?));

@@ -19,15 +19,16 @@ use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
+use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{
     AttemptResult, ChannelConfig, HttpAnswer, HttpRequest, Outgoing, redact_answer,
 };
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_logging::debug;
 use hyperverge_protocol::egress::parse_url;
 use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;
 use url::Url;
-use uuid::Uuid;
 
 /// How long to wait for the text of an error.
 const ANSWER_WAIT: Duration = Duration::from_secs(2);
@@ -65,7 +66,7 @@ pub(super) async fn post(
 async fn receipt(
     connector: &Connector,
     channel: &OpenChannel,
-    id: Uuid,
+    id: DeliveryId,
     request: HttpRequest,
 ) -> AttemptResult {
     loop {
@@ -81,7 +82,7 @@ async fn receipt(
 pub(super) async fn send(
     connector: &Connector,
     channel: &OpenChannel,
-    id: Uuid,
+    id: DeliveryId,
     request: HttpRequest,
     progress: &Progress,
 ) -> AttemptResult {
@@ -94,7 +95,7 @@ pub(super) async fn send(
 async fn exchange(
     connector: &Connector,
     channel: &OpenChannel,
-    id: Uuid,
+    id: DeliveryId,
     request: HttpRequest,
     progress: &Progress,
 ) -> Result<HttpAnswer, AttemptResult> {
@@ -216,7 +217,7 @@ fn failed(why: String) -> AttemptResult {
 fn build(
     url: &Url,
     channel: &OpenChannel,
-    id: Uuid,
+    id: DeliveryId,
     HttpRequest { method, content_type, body, headers, .. }: HttpRequest,
 ) -> Result<http::Request<Full<Bytes>>, http::Error> {
     let mut request = http::Request::builder()
@@ -229,7 +230,8 @@ fn build(
         request = request.header(name, value);
     }
     if let Some(keys) = &channel.signing {
-        let (id, timestamp) = (id.to_string(), clock::wall_ms().div_euclid(1_000));
+        let (id, timestamp) =
+            (id.to_string(), clock::wall_ms().div_euclid(TimeDelta::from_secs(1)));
         let signature = keys.header(&id, timestamp, body.as_bytes());
         request = request
             .header("webhook-id", id)
@@ -275,13 +277,13 @@ async fn read(
 }
 
 /// `Retry-After` as seconds or as an HTTP date.
-fn retry_after(headers: &http::HeaderMap, wall_ms: i64) -> Option<Duration> {
+fn retry_after(headers: &http::HeaderMap, wall_ms: Timestamp) -> Option<Duration> {
     let text = headers.get(http::header::RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = text.parse::<u64>() {
         return Some(Duration::from_secs(seconds));
     }
     let at = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
-    Some(Duration::from_millis(u64::try_from(at.saturating_sub(wall_ms)).unwrap_or(0)))
+    Some(Timestamp::from_millis(at).saturating_since(wall_ms).to_std())
 }
 
 /// A receiver's answer and true, or empty and false if it is too long or too slow.

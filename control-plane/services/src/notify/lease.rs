@@ -3,12 +3,13 @@
 use super::attempt::error_chain;
 use crate::limits::LEASE_EXTENSIONS_APART_MS;
 use crate::shared::Shared;
+use hyperverge_control_core::ids::ProcessId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::deliveries::{self, Claimed};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::warn;
 use std::ops::Range;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// Renews the lease of a delivery. Returns when it is finished, or another process has taken it over.
 pub(super) async fn keep(shared: &Shared, claimed: &Claimed, lease: Duration) {
@@ -29,27 +30,27 @@ pub(super) async fn keep(shared: &Shared, claimed: &Claimed, lease: Duration) {
     }
 }
 
-pub(super) fn milliseconds(lease: Duration) -> i64 {
-    i64::try_from(lease.as_millis()).unwrap_or(i64::MAX)
+pub(super) fn milliseconds(lease: Duration) -> TimeDelta {
+    TimeDelta::from_std(lease)
 }
 
 /// Notices when the database did not answer. Nobody could renew a lease then, so its end proves no crash.
 #[derive(Debug, Default)]
 pub(super) struct DatabasePauses {
-    answered_at: Option<i64>,
+    answered_at: Option<Timestamp>,
     /// When the leases of all processes were last extended.
-    resumed_at: Option<i64>,
+    resumed_at: Option<Timestamp>,
     /// Leases that end in this time have yet to be extended to its end.
-    to_extend: Option<Range<i64>>,
+    to_extend: Option<Range<Timestamp>>,
     /// Those of other processes are not.
     is_only_own: bool,
 }
 
 impl DatabasePauses {
     /// The database has answered with its time.
-    pub(super) fn handle_answer(&mut self, now: i64, lease: Duration) {
+    pub(super) fn handle_answer(&mut self, now: Timestamp, lease: Duration) {
         let lease_ms = milliseconds(lease);
-        let paused_at = self.answered_at.replace(now).filter(|at| now - at > lease_ms / 2);
+        let paused_at = self.answered_at.replace(now).filter(|at| now - *at > lease_ms / 2);
         let Some(paused_at) = paused_at else { return };
         self.is_only_own = self.resumed_at.is_some_and(|at| now - at < LEASE_EXTENSIONS_APART_MS);
         if !self.is_only_own {
@@ -64,8 +65,8 @@ impl DatabasePauses {
     pub(super) async fn extend_leases(
         &mut self,
         tx: &mut Tx,
-        holder: Uuid,
-        now: i64,
+        holder: ProcessId,
+        now: Timestamp,
     ) -> Result<(), StoreError> {
         self.to_extend.take_if(|span| span.end <= now);
         let Some(span) = self.to_extend.clone() else { return Ok(()) };

@@ -5,6 +5,7 @@ use crate::limits::DELIVERY_ERROR_CHARS;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{AfterAttempt, AttemptResult, Next, after_attempt};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::deliveries::{self, Claimed};
 use hyperverge_control_store::{StoreError, channels};
 use hyperverge_logging::warn;
@@ -27,7 +28,7 @@ pub(super) struct Outcome {
 }
 
 /// The decision and its time in ms; `None` if the lease was lost.
-pub(super) type Recorded = Option<(AfterAttempt, i64)>;
+pub(super) type Recorded = Option<(AfterAttempt, Timestamp)>;
 
 /// Results that are not committed yet.
 #[derive(Debug, Default)]

@@ -6,6 +6,7 @@ use super::sender::{Progress, Senders};
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::AttemptResult;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
 use hyperverge_logging::warn;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 const PERIOD: Duration = Duration::from_secs(60);
 /// Incidents that were resolved within this time are sent too, ms, because the first message may be
 /// lost.
-const ENDED_MS: i64 = 300_000;
+const ENDED_MS: TimeDelta = TimeDelta::from_mins(5);
 /// How long one receiver may take.
 const CALL: Duration = Duration::from_secs(20);
 

@@ -6,9 +6,9 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_base::keys::{Keys, SealError};
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_store::channels::Channel;
 use rand::{CryptoRng, RngExt};
-use uuid::Uuid;
 
 const PREFIX: &str = "whsec_";
 const BYTES: usize = 32;
@@ -39,7 +39,12 @@ impl SigningSecret {
     }
 
     /// Encrypts the secret for this channel.
-    pub fn seal(&self, keys: &Keys, organisation_id: Uuid, channel_id: Uuid) -> Vec<u8> {
+    pub fn seal(
+        &self,
+        keys: &Keys,
+        organisation_id: OrganisationId,
+        channel_id: ChannelId,
+    ) -> Vec<u8> {
         keys.seal(sealed_secret_place(organisation_id, channel_id).as_bytes(), &self.0)
     }
 
@@ -52,7 +57,7 @@ impl SigningSecret {
 }
 
 /// The encryption binds a secret to its channel.
-pub fn sealed_secret_place(organisation_id: Uuid, channel_id: Uuid) -> String {
+pub fn sealed_secret_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel/{organisation_id}/{channel_id}")
 }
 

@@ -9,10 +9,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
 use rand::{CryptoRng, RngExt};
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 const PUBLIC_PREFIX: &str = "whpk_";
 
@@ -30,7 +31,11 @@ struct Pair {
 }
 
 impl SigningKeys {
-    pub(super) fn open(keys: &Keys, channel: &Channel, now: i64) -> Result<Self, SecretError> {
+    pub(super) fn open(
+        keys: &Keys,
+        channel: &Channel,
+        now: Timestamp,
+    ) -> Result<Self, SecretError> {
         let mut pairs = vec![newest(keys, channel)?];
         let signing = &channel.signing;
         let previous = signing.sealed_previous.as_ref();
@@ -60,7 +65,7 @@ impl SigningKeys {
 pub fn renew_keys(
     keys: &Keys,
     channel: &mut Channel,
-    keep_until: Option<i64>,
+    keep_until: Option<Timestamp>,
     rng: &mut impl CryptoRng,
 ) -> Result<SigningSecret, SecretError> {
     let (organisation, id) = (channel.organisation_id, channel.id);
@@ -97,12 +102,12 @@ fn newest(keys: &Keys, channel: &Channel) -> Result<Pair, SecretError> {
 }
 
 /// The encryption binds a private key to its channel.
-pub fn sealed_signer_place(organisation_id: Uuid, channel_id: Uuid) -> String {
+pub fn sealed_signer_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel-signer/{organisation_id}/{channel_id}")
 }
 
 /// The encryption binds earlier keys to their channel.
-pub fn sealed_previous_place(organisation_id: Uuid, channel_id: Uuid) -> String {
+pub fn sealed_previous_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel-previous/{organisation_id}/{channel_id}")
 }
 

@@ -9,6 +9,7 @@ use super::http;
 use super::sender::NotifyError;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::watchdog::{Pulse, obstacle};
 use hyperverge_control_store::{StoreError, pulse};
 use hyperverge_logging::warn;
@@ -67,5 +68,5 @@ async fn read(shared: &Shared) -> Result<Pulse, StoreError> {
     tx.commit().await?;
     let last = &shared.metrics.task_last_success_timestamp_seconds;
     let sent_at = last.with_label_values(&["delivery"]).get() * 1_000.0;
-    Ok(Pulse { outbox_age_ms: clock::wall_ms() - sent_at as i64, ..pulse })
+    Ok(Pulse { outbox_age_ms: clock::wall_ms() - Timestamp::from_millis(sent_at as i64), ..pulse })
 }

@@ -1,6 +1,7 @@
 //! Finds the outages that the channels of an objective know. Those cause no second alert.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::notification::route::Facts;
 use hyperverge_control_core::objective::ObjectiveSpec;
@@ -10,15 +11,14 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::uptime::OutageIncident;
 use hyperverge_control_store::{StoreError, Tx, alerts, groups, incidents, monitors};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Some channels, and what they know.
 #[derive(Debug)]
 pub struct Audience<'a> {
     recipients: &'a RecipientResolver,
-    channels: BTreeSet<Uuid>,
+    channels: BTreeSet<ChannelId>,
     /// Those that know an outage which others do not know.
-    informed: BTreeSet<Uuid>,
+    informed: BTreeSet<ChannelId>,
 }
 
 impl<'a> Audience<'a> {
@@ -42,9 +42,10 @@ impl<'a> Audience<'a> {
     }
 
     /// Each channel that knows more than the others, as an audience of its own.
-    pub fn informed(&self) -> Vec<(Uuid, Self)> {
-        let alone =
-            |id: &Uuid| (*id, Self { channels: [*id].into(), informed: BTreeSet::new(), ..*self });
+    pub fn informed(&self) -> Vec<(ChannelId, Self)> {
+        let alone = |id: &ChannelId| {
+            (*id, Self { channels: [*id].into(), informed: BTreeSet::new(), ..*self })
+        };
         self.informed.iter().map(alone).collect()
     }
 
@@ -52,10 +53,10 @@ impl<'a> Audience<'a> {
     pub(super) async fn judge(
         &mut self,
         tx: &mut Tx,
-        organisation: Uuid,
-        outages: &mut BTreeMap<Uuid, Vec<OutageIncident>>,
+        organisation: OrganisationId,
+        outages: &mut BTreeMap<MonitorId, Vec<OutageIncident>>,
     ) -> Result<(), StoreError> {
-        let ids: Vec<Uuid> = outages.values().flatten().map(|it| it.id).collect();
+        let ids: Vec<IncidentId> = outages.values().flatten().map(|it| it.id).collect();
         if ids.is_empty() {
             return Ok(());
         }
@@ -64,7 +65,8 @@ impl<'a> Audience<'a> {
         let listed = stored.iter().filter(|it| !it.paged).filter_map(|it| it.group_id).collect();
         let listing =
             groups::some(tx, organisation, listed).await?.into_iter().filter(|it| !it.quiet);
-        let leads: BTreeMap<Uuid, Uuid> = listing.map(|it| (it.id, it.lead_incident_id)).collect();
+        let leads: BTreeMap<GroupId, IncidentId> =
+            listing.map(|it| (it.id, it.lead_incident_id)).collect();
         let receptions = alerts::receptions(
             tx,
             organisation,
@@ -73,7 +75,8 @@ impl<'a> Audience<'a> {
         .await?;
         let specs =
             monitors::newest_specs(tx, organisation, outages.keys().copied().collect()).await?;
-        let stored: BTreeMap<Uuid, Incident> = stored.into_iter().map(|it| (it.id, it)).collect();
+        let stored: BTreeMap<IncidentId, Incident> =
+            stored.into_iter().map(|it| (it.id, it)).collect();
         for (monitor, outage) in
             outages.iter_mut().flat_map(|(id, all)| all.iter_mut().map(move |it| (id, it)))
         {
@@ -89,8 +92,8 @@ impl<'a> Audience<'a> {
                     known.entry(channel).or_insert(Reception::Pending);
                 }
             }
-            let knows = |id: &&Uuid| known.get(id).is_some_and(|it| *it != Reception::Failed);
-            let knowing: Vec<Uuid> = self.channels.iter().filter(knows).copied().collect();
+            let knows = |id: &&ChannelId| known.get(id).is_some_and(|it| *it != Reception::Failed);
+            let knowing: Vec<ChannelId> = self.channels.iter().filter(knows).copied().collect();
             outage.is_notified = !knowing.is_empty() && knowing.len() == self.channels.len();
             self.informed.extend(knowing.into_iter().filter(|_| !outage.is_notified));
         }

@@ -6,20 +6,21 @@ mod slow;
 pub use audience::Audience;
 
 use crate::limits::PASTS_READ;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::objective::burn::LOOK_BACK_MS;
 use hyperverge_control_core::objective::{MemberPast, ObjectivePast, ObjectiveSpec};
 use hyperverge_control_core::selection::Member;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::slow_days::SlowKey;
 use hyperverge_control_store::{Store, StoreError, pasts, suppressions};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// The past of an objective's `members` within `range`. Without an `audience`, it causes no alert.
 pub async fn past(
     store: &Store,
-    organisation: Uuid,
+    organisation: OrganisationId,
     (spec, members): (&ObjectiveSpec, &[Member<'_>]),
-    range: &Range<i64>,
+    range: &Range<Timestamp>,
     mut audience: Option<&mut Audience<'_>>,
 ) -> Result<ObjectivePast, StoreError> {
     let (mut whole, recent) = (ObjectivePast::default(), range.end - LOOK_BACK_MS..range.end);
@@ -38,7 +39,11 @@ pub async fn past(
             let monitor = member.monitor.id;
             let slow = match spec.latency {
                 Some(limit) => {
-                    let key = SlowKey { organisation, monitor, limit_ms: limit.as_millis() as i64 };
+                    let key = SlowKey {
+                        organisation,
+                        monitor,
+                        limit_ms: TimeDelta::from_millis(limit.as_millis() as i64),
+                    };
                     Some(slow::timeline(store, key, range).await?)
                 }
                 None => None,

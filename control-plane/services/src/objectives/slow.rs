@@ -3,21 +3,24 @@
 
 use crate::limits::SLOW_DAYS_READ;
 use hyperverge_control_core::objective::slow::{SlowPolicy, SlowRule};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::Timeline;
 use hyperverge_control_store::slow_days::{self, SlowDay, SlowKey};
 use hyperverge_control_store::{Store, StoreError, Tx, durations, history, series};
 use std::ops::Range;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// The slow times of the days of `range`.
 pub(super) async fn timeline(
     store: &Store,
     key: SlowKey,
-    range: &Range<i64>,
+    range: &Range<Timestamp>,
 ) -> Result<Timeline, StoreError> {
     let mut tx = store.read().await?;
-    let (now, days) = (tx.now().await?, range.start / DAY_MS..=(range.end - 1) / DAY_MS);
+    let day_of = |at: Timestamp| (at - Timestamp::UNIX_EPOCH) / DAY_MS;
+    let (now, days) =
+        (tx.now().await?, day_of(range.start)..=day_of(range.end - TimeDelta::MILLISECOND));
     let revisions = history::revisions(&mut tx, key.organisation, key.monitor, now).await?;
     let policies = revisions.iter().map(|it| SlowPolicy::of(&it.spec, it.created_at));
     let Some(rule) = SlowRule::new(key.limit_ms, policies.collect()) else {
@@ -26,8 +29,8 @@ pub(super) async fn timeline(
     let mut known = slow_days::read(&mut tx, key, &days).await?;
     let mut counts = slow_days::check_counts(&mut tx, key, &days).await?;
     // Until its first check, today rests on those of yesterday.
-    if days.contains(&(now / DAY_MS)) {
-        counts.entry(now / DAY_MS).or_default();
+    if days.contains(&day_of(now)) {
+        counts.entry(day_of(now)).or_default();
     }
     counts.retain(|day, checks| known.get(day).is_none_or(|it| it.checks < *checks));
     let (outdated, mut new) = (Vec::from_iter(counts), Vec::new());
@@ -55,7 +58,7 @@ async fn calculate(
     key: SlowKey,
     rule: &SlowRule,
     days: &[(i64, i64)],
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<SlowDay>, StoreError> {
     let (first, last) = (time_of(days[0].0), time_of(days[days.len() - 1].0));
     let read = first.start - rule.margin_ms()..last.end + rule.margin_ms();
@@ -64,11 +67,12 @@ async fn calculate(
         regions
             .push(rule.region(&durations::timings(tx, series.id, &read).await?, now.min(read.end)));
     }
-    let whole = rule.monitor(regions, &(first.start..last.end.min(now + 1)));
+    let whole = rule.monitor(regions, &(first.start..last.end.min(now + TimeDelta::MILLISECOND)));
     let day = |&(day, checks)| SlowDay { day, checks, timeline: whole.within(&[time_of(day)]) };
     Ok(days.iter().map(day).collect())
 }
 
-fn time_of(day: i64) -> Range<i64> {
-    day * DAY_MS..(day + 1) * DAY_MS
+fn time_of(day: i64) -> Range<Timestamp> {
+    let start = Timestamp::UNIX_EPOCH + day * DAY_MS;
+    start..start + DAY_MS
 }

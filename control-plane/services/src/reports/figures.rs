@@ -2,6 +2,7 @@
 
 use hyperverge_control_core::report::Tally;
 use hyperverge_control_core::series::Histogram;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::uptime::TimeSpent;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -30,7 +31,7 @@ impl From<TimeSpent> for TimeByVerdict {
             down: seconds(time.down),
             unknown: seconds(time.unknown),
             maintenance: seconds(time.maintenance),
-            excluded: (time.excluded > 0).then(|| seconds(time.excluded)),
+            excluded: (time.excluded > TimeDelta::ZERO).then(|| seconds(time.excluded)),
         }
     }
 }
@@ -64,8 +65,8 @@ pub(super) struct ReportChecks {
 impl From<&Histogram> for ReportChecks {
     fn from(checks: &Histogram) -> Self {
         let counts = CheckCounts::new((checks.successes() + checks.failed, checks.failed));
-        let [p50_ms, p95_ms, p99_ms] =
-            [0.5, 0.95, 0.99].map(|share| checks.quantile(share).map(|us| us as f64 / 1e3));
+        let [p50_ms, p95_ms, p99_ms] = [0.5, 0.95, 0.99]
+            .map(|share| checks.quantile(share).map(|us| us.as_micros() as f64 / 1e3));
         Self { counts, p50_ms, p95_ms, p99_ms }
     }
 }
@@ -129,6 +130,6 @@ impl From<&Tally> for ReportFigures {
     }
 }
 
-pub(super) fn seconds(ms: i64) -> f64 {
-    ms as f64 / 1e3
+pub(super) fn seconds(ms: TimeDelta) -> f64 {
+    ms.as_secs_f64()
 }

@@ -1,11 +1,12 @@
 //! Reads what a report needs of some monitors.
 
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::selection::Member;
 use hyperverge_control_core::series::Histogram;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{MonitorPast, OutageIncident};
 use hyperverge_control_store::{Store, StoreError, durations, monitors, pasts, series};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// A monitor of a report.
 #[derive(Debug)]
@@ -24,21 +25,21 @@ pub(super) struct LoadedMonitor<'a> {
 #[derive(Debug)]
 pub(super) struct RegionChecks {
     pub(super) region: String,
-    pub(super) starts_at: i64,
+    pub(super) starts_at: Timestamp,
     pub(super) histogram: Histogram,
 }
 
 pub(super) async fn monitors<'a>(
     store: &Store,
-    organisation: Uuid,
+    organisation: OrganisationId,
     members: &'a [Member<'a>],
-    period: &Range<i64>,
-    checks_until: Option<i64>,
+    period: &Range<Timestamp>,
+    checks_until: Option<Timestamp>,
 ) -> Result<Vec<LoadedMonitor<'a>>, StoreError> {
     let tx = &mut store.read().await?;
     let ids = Vec::from_iter(members.iter().map(|it| it.monitor.id));
     // An outage of the period may end after it.
-    let until_now = period.start..tx.now().await? + 1;
+    let until_now = period.start..tx.now().await? + TimeDelta::MILLISECOND;
     let mut pasts = pasts::read(tx, organisation, &ids, &until_now).await?;
     let mut incidents = pasts::outage_incidents(tx, organisation, &ids, period).await?;
     let mut then = pasts::specs_before(tx, organisation, &ids, period.end).await?;

@@ -26,12 +26,14 @@ use crate::limits::{
 use crate::objectives;
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use hyperverge_api_types::{ErrorBudget, Timestamp};
+use hyperverge_api_types::{ErrorBudget, Timestamp as ApiTimestamp};
 use hyperverge_control_core::calendar::Calendar;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::objective::Budget;
 use hyperverge_control_core::report::ScheduleSpec;
 use hyperverge_control_core::selection::{KnownMonitor, Member, Selection};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::charts::SUMMARISED_FROM_US;
 use hyperverge_control_store::objectives::StoredObjective;
 use hyperverge_control_store::{Store, StoreError, definitions, organisations, pasts};
@@ -41,7 +43,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use sums::Sums;
 use tokio::sync::Semaphore;
-use uuid::Uuid;
 
 static PLACES: Semaphore = Semaphore::const_new(REPORTS_AT_ONCE);
 
@@ -49,7 +50,7 @@ static PLACES: Semaphore = Semaphore::const_new(REPORTS_AT_ONCE);
 #[derive(Debug)]
 pub struct ReportRequest {
     /// In the past, ms.
-    pub period: Range<i64>,
+    pub period: Range<Timestamp>,
     pub calendar: Calendar,
     pub monitors: Vec<String>,
     pub labels: Labels,
@@ -61,7 +62,7 @@ pub struct ReportRequest {
 }
 
 impl ReportRequest {
-    pub fn of_schedule(schedule: ScheduleSpec, period: Range<i64>) -> Self {
+    pub fn of_schedule(schedule: ScheduleSpec, period: Range<Timestamp>) -> Self {
         let calendar = schedule.calendar();
         let ScheduleSpec { monitors, labels, group_by, title, public: is_public, .. } = schedule;
         Self {
@@ -77,9 +78,9 @@ impl ReportRequest {
     }
 
     /// The time from which on checks are left out, if any are.
-    fn checks_until(&self, monitors: usize, now: i64) -> Option<i64> {
-        let packed_until = now - (COMPACTED_AFTER + COMPACTION_INTERVAL).as_millis() as i64;
-        let summarised_until = packed_until - packed_until % (SUMMARISED_FROM_US / 1_000);
+    fn checks_until(&self, monitors: usize, now: Timestamp) -> Option<Timestamp> {
+        let packed_until = now - TimeDelta::from_std(COMPACTED_AFTER + COMPACTION_INTERVAL);
+        let summarised_until = packed_until - packed_until % SUMMARISED_FROM_US.to_millis();
         (monitors > self.recent_monitors && packed_until < self.period.end)
             .then_some(summarised_until)
     }
@@ -101,7 +102,7 @@ pub enum ReportError {
 /// Makes a report. Each batch has its own transaction, so that a large report holds none for long.
 pub fn build<'a>(
     store: &'a Store,
-    organisation: Uuid,
+    organisation: OrganisationId,
     request: &'a ReportRequest,
 ) -> BoxFuture<'a, Result<Report, ReportError>> {
     Box::pin(async move {
@@ -127,7 +128,7 @@ pub fn build<'a>(
             batch.iter().for_each(|monitor| sums.add(monitor));
         }
         let mut report = sums.finish(name, now);
-        report.checks_until = checks_until.map(Timestamp);
+        report.checks_until = checks_until.map(ApiTimestamp::from);
         report.objectives = judge(store, organisation, (&known, &members), period).await?;
         if request.is_public {
             public::remove_internals(&mut report);
@@ -139,9 +140,9 @@ pub fn build<'a>(
 /// Judges the objectives whose monitors and times are all in the report. Others may be another customer's.
 async fn judge(
     store: &Store,
-    organisation: Uuid,
+    organisation: OrganisationId,
     (known, reported): (&[KnownMonitor], &[Member<'_>]),
-    period: &Range<i64>,
+    period: &Range<Timestamp>,
 ) -> Result<Vec<ReportObjective>, StoreError> {
     let reported = BTreeMap::from_iter(reported.iter().map(|it| (it.monitor.id, it)));
     let is_reported =
@@ -157,7 +158,7 @@ async fn judge(
         }
         let past = objectives::past(store, organisation, (&spec, &members), period, None).await?;
         let budget = Budget::of(&past.corrected, spec.target, period, period.end);
-        if budget.time.known() == 0
+        if budget.time.known() == TimeDelta::ZERO
             && !members.iter().any(|it| it.monitor.existed_before(period.end))
         {
             continue;

@@ -1,9 +1,11 @@
 //! A finished report, as the API returns it.
 
 use super::figures::{ReportFigures, ReportRegion, TimeByVerdict, seconds};
-use hyperverge_api_types::{CorrectedSpan, ErrorBudget, Timestamp};
+use hyperverge_api_types::{CorrectedSpan, ErrorBudget, Timestamp as ApiTimestamp};
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::in_words;
 use hyperverge_control_core::report::ReportedOutage;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::TimeSpent;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -17,15 +19,15 @@ pub struct Report {
     pub(super) organisation: String,
     /// In words, such as `March 2026`.
     pub(crate) period: String,
-    pub(super) from: Timestamp,
-    pub(super) to: Timestamp,
+    pub(super) from: ApiTimestamp,
+    pub(super) to: ApiTimestamp,
     pub(super) time_zone: String,
     /// With more than 2,000 monitors, counts and durations of checks end some hours before now.
     /// Null if they cover the whole period. Uptime, objectives and outages always do.
-    pub(super) checks_until: Option<Timestamp>,
+    pub(super) checks_until: Option<ApiTimestamp>,
     /// Only the HTML page has it, so that the data of a past period stays the same.
     #[serde(skip)]
-    pub(super) created_at: Timestamp,
+    pub(super) created_at: ApiTimestamp,
     pub(super) total: ReportFigures,
     pub(super) days: Vec<ReportDay>,
     /// The objectives whose monitors are all in the report, judged over its period.
@@ -77,7 +79,7 @@ pub(super) struct ReportMonitor {
     pub(super) title: Option<String>,
     pub(super) target: Option<String>,
     pub(super) labels: BTreeMap<String, String>,
-    pub(super) deleted_at: Option<Timestamp>,
+    pub(super) deleted_at: Option<ApiTimestamp>,
     pub(super) figures: ReportFigures,
     pub(super) regions: Vec<ReportRegion>,
     /// Its uptime on each of the report's `days`.
@@ -101,9 +103,9 @@ pub(super) struct ReportOutage {
     /// The place of its monitor in the report. A deleted monitor may have the same name.
     #[serde(skip)]
     pub(super) place: usize,
-    pub(super) started_at: Timestamp,
+    pub(super) started_at: ApiTimestamp,
     /// Null while it goes on.
-    pub(super) ended_at: Option<Timestamp>,
+    pub(super) ended_at: Option<ApiTimestamp>,
     /// The part within the period that is neither maintenance nor excluded.
     pub(super) counted_seconds: f64,
     pub(super) seconds_to_acknowledge: Option<f64>,
@@ -120,14 +122,16 @@ impl ReportOutage {
         Self {
             monitor: monitor.to_owned(),
             place,
-            started_at: Timestamp(outage.time.start),
-            ended_at: Some(outage.time.end).filter(|end| *end < i64::MAX).map(Timestamp),
+            started_at: ApiTimestamp::from(outage.time.start),
+            ended_at: Some(outage.time.end)
+                .filter(|end| *end < Timestamp::MAX)
+                .map(ApiTimestamp::from),
             counted_seconds: seconds(outage.counted_ms),
             seconds_to_acknowledge: outage.acknowledged_after_ms.map(seconds),
             seconds_to_recover: outage.recovered_after_ms.map(seconds),
             added: outage.is_added,
             cause: outage.incident.and_then(|it| it.cause.as_deref()).map(|it| in_words(it).into()),
-            incident: outage.incident.map(|it| it.id),
+            incident: outage.incident.map(|it| it.id).map(IncidentId::as_uuid),
         }
     }
 }

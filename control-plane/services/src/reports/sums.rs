@@ -5,15 +5,16 @@ use super::figures::ReportRegion;
 use super::load::LoadedMonitor;
 use super::model::{Report, ReportCorrection, ReportDay, ReportGroup, ReportMonitor, ReportOutage};
 use crate::limits::{REPORT_DEFAULT_GROUPS, REPORT_GROUPS, REPORT_OUTAGES};
-use hyperverge_api_types::Timestamp;
+use hyperverge_api_types::Timestamp as ApiTimestamp;
+use hyperverge_control_core::ids::CorrectionId;
 use hyperverge_control_core::report::{Tally, group_labels, label_values, outages};
 use hyperverge_control_core::selection::Member;
 use hyperverge_control_core::series::Histogram;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::{TimeSpent, overlap};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 const TITLE: &str = "Availability report";
 
@@ -24,13 +25,13 @@ pub(super) struct Sums<'a> {
     /// The labels whose values are groups.
     labels: Vec<&'a str>,
     total: Tally,
-    days: Vec<(Range<i64>, TimeSpent)>,
+    days: Vec<(Range<Timestamp>, TimeSpent)>,
     groups: BTreeMap<(&'a str, &'a str), Tally>,
     regions: BTreeMap<String, Histogram>,
     monitors: Vec<ReportMonitor>,
     outages: Vec<ReportOutage>,
     outage_count: usize,
-    corrections: BTreeMap<(i64, Uuid), ReportCorrection>,
+    corrections: BTreeMap<(Timestamp, CorrectionId), ReportCorrection>,
 }
 
 impl<'a> Sums<'a> {
@@ -94,12 +95,12 @@ impl<'a> Sums<'a> {
         });
         let day_times = Vec::from_iter(days);
         let row = ReportMonitor {
-            id: Some(member.monitor.id),
+            id: Some(member.monitor.id.as_uuid()),
             name: member.identity().name.clone(),
             title: monitor.title.clone(),
             target: monitor.target.clone(),
             labels: member.identity().labels.clone(),
-            deleted_at: member.monitor.deleted_at.map(Timestamp),
+            deleted_at: member.monitor.deleted_at.map(ApiTimestamp::from),
             figures: (&own).into(),
             regions: regions.into_iter().map(ReportRegion::new).collect(),
             days: day_times.iter().map(TimeSpent::uptime).collect(),
@@ -110,7 +111,7 @@ impl<'a> Sums<'a> {
     }
 
     /// Lists the outages and corrections of the monitor that is added next.
-    fn add_events(&mut self, monitor: &LoadedMonitor<'_>, times: &[Range<i64>]) {
+    fn add_events(&mut self, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
         let (place, name) = (self.monitors.len(), &monitor.member.identity().name);
         let found = outages(&monitor.past, &monitor.incidents, times);
         self.outage_count += found.len();
@@ -131,10 +132,10 @@ impl<'a> Sums<'a> {
     }
 
     /// The report without its objectives.
-    pub(super) fn finish(mut self, organisation: String, now: i64) -> Report {
+    pub(super) fn finish(mut self, organisation: String, now: Timestamp) -> Report {
         let ReportRequest { period, calendar, title, .. } = self.request;
         self.outages.sort_by_key(|outage| outage.started_at);
-        let day = |(day, time): (Range<i64>, TimeSpent)| ReportDay {
+        let day = |(day, time): (Range<Timestamp>, TimeSpent)| ReportDay {
             day: calendar.local(day.start).date().to_string(),
             time: time.into(),
         };
@@ -147,11 +148,11 @@ impl<'a> Sums<'a> {
             title: title.clone().unwrap_or(TITLE.to_owned()),
             organisation,
             period: calendar.describe(period),
-            from: Timestamp(period.start),
-            to: Timestamp(period.end),
+            from: ApiTimestamp::from(period.start),
+            to: ApiTimestamp::from(period.end),
             time_zone: calendar.time_zone().to_owned(),
             checks_until: None,
-            created_at: Timestamp(now),
+            created_at: ApiTimestamp::from(now),
             total: (&self.total).into(),
             days: self.days.into_iter().map(day).collect(),
             objectives: Vec::new(),
@@ -165,7 +166,7 @@ impl<'a> Sums<'a> {
     }
 }
 
-fn tally(sum: &mut Tally, monitor: &LoadedMonitor<'_>, times: &[Range<i64>]) {
+fn tally(sum: &mut Tally, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
     sum.add_monitor(&monitor.past, &monitor.incidents, times);
     let within =
         monitor.checks.iter().filter(|it| times.iter().any(|time| time.contains(&it.starts_at)));

@@ -2,6 +2,7 @@
 
 use super::figures::ReportFigures;
 use super::model::{Report, ReportObjective};
+use hyperverge_control_core::time::{Micros, TimeDelta};
 use hyperverge_control_core::time_text::{self, elapsed};
 
 const NEARLY_ALL: f64 = 0.99;
@@ -41,10 +42,10 @@ pub(super) fn duration(seconds: impl Into<Option<f64>>) -> String {
     match seconds.into() {
         None | Some(0.0) => NONE.to_owned(),
         Some(..1.0) => "<1s".to_owned(),
-        Some(seconds) => elapsed((seconds * 1e3) as i64),
+        Some(seconds) => elapsed(TimeDelta::from_millis((seconds * 1e3) as i64)),
     }
 }
 
 pub(super) fn latency(ms: Option<f64>) -> String {
-    ms.map_or(NONE.to_owned(), |ms| time_text::latency((ms * 1e3) as i64))
+    ms.map_or(NONE.to_owned(), |ms| time_text::latency(Micros::from_micros((ms * 1e3) as i64)))
 }

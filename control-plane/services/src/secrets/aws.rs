@@ -41,7 +41,9 @@ pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, Secret
     let signed = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
     let mut request = http::Request::post(url.as_str());
     let own = HEADERS.map(|(name, value)| (name, value.to_owned()));
-    for (name, value) in own.into_iter().chain(sigv4::sign(&keys, &signed, clock::wall_ms())) {
+    for (name, value) in
+        own.into_iter().chain(sigv4::sign(&keys, &signed, clock::wall_ms().as_millis()))
+    {
         request = request.header(name, value);
     }
     let response = managers.send(request.body(body)).await?;

@@ -18,6 +18,7 @@ use crate::limits::SECRET_READ;
 use crate::notify::{Connector, fetch_with};
 use futures_util::{StreamExt, stream};
 use hyperverge_control_base::settings::{SecretsSettings, Settings};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::secrets::named::normal_value;
 use hyperverge_control_core::secrets::source::{Manager, SecretSource};
 use hyperverge_protocol::monitor::AwsSigv4;
@@ -25,7 +26,6 @@ use hyperverge_trust::Roots;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
-use uuid::Uuid;
 
 /// The value of each source, or why it has none.
 pub type SourceValues = BTreeMap<SecretSource, Result<String, SecretReadError>>;
@@ -48,7 +48,11 @@ impl Managers {
 
     /// Reads the values of an organisation's secrets. After a manager has given no answer in time,
     /// it is not asked again, so that a manager that hangs costs the wait only once.
-    pub async fn values(&self, organisation: Uuid, sources: Vec<SecretSource>) -> SourceValues {
+    pub async fn values(
+        &self,
+        organisation: OrganisationId,
+        sources: Vec<SecretSource>,
+    ) -> SourceValues {
         let late = std::sync::Mutex::new(Vec::new());
         let is_late = |manager| late.lock().is_ok_and(|late| late.contains(&manager));
         let value = |source: SecretSource| async {
@@ -70,11 +74,7 @@ impl Managers {
             .await
     }
 
-    async fn value(
-        &self,
-        organisation: Uuid,
-        source: &SecretSource,
-    ) -> Result<String, SecretReadError> {
+    async fn value(&self, organisation: OrganisationId, source: &SecretSource) -> Result<String, SecretReadError> {
         let granted = self.settings.granted(organisation, source);
         if granted.is_empty() {
             return Err(SecretReadError::NotAllowed);

@@ -2,13 +2,13 @@
 
 use hyperverge_control_base::feasible;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId, SecretId};
 use hyperverge_control_core::notification::fill_channel;
 use hyperverge_control_core::secrets::named::fill_monitor;
 use hyperverge_control_store::channel_secrets::{conceal_filled, whole_config};
 use hyperverge_control_store::named_secrets::uses::{self, Owner};
 use hyperverge_control_store::{StoreError, Tx, channels, monitors};
 use hyperverge_protocol::problem::FieldProblem;
-use uuid::Uuid;
 
 /// Why a change of a secret must not be committed.
 #[derive(Debug, thiserror::Error)]
@@ -25,7 +25,7 @@ pub enum RenewError {
 pub async fn renew_owners(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, secret): (Uuid, Uuid),
+    (organisation, secret): (OrganisationId, SecretId),
     has_new_value: bool,
 ) -> Result<(), RenewError> {
     let mut owners = uses::owners(tx, organisation, secret, i64::MAX).await?;
@@ -45,7 +45,7 @@ pub async fn renew_owners(
 async fn renew(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
+    organisation: OrganisationId,
     owner: &Owner,
     writes: bool,
 ) -> Result<(), RenewError> {
@@ -54,8 +54,10 @@ async fn renew(
         None => Ok(()),
     };
     let (monitor, channel) = match owner.kind.as_str() {
-        "monitor" => (monitors::lock(tx, organisation, owner.id).await?, None),
-        _ => (None, channels::lock(tx, organisation, owner.id).await?),
+        "monitor" => {
+            (monitors::lock(tx, organisation, MonitorId::from_uuid(owner.id)).await?, None)
+        }
+        _ => (None, channels::lock(tx, organisation, ChannelId::from_uuid(owner.id)).await?),
     };
     let secrets = match uses::values(tx, keys, organisation, owner.id).await {
         Err(StoreError::Column { .. }) => return Ok(()),
@@ -66,9 +68,16 @@ async fn renew(
     {
         if writes {
             let (revision, now) = (monitor.revision + 1, tx.now().await?);
-            return Ok(
-                monitors::replace(tx, keys, organisation, owner.id, revision, &spec, now).await?
-            );
+            return Ok(monitors::replace(
+                tx,
+                keys,
+                organisation,
+                MonitorId::from_uuid(owner.id),
+                revision,
+                &spec,
+                now,
+            )
+            .await?);
         }
         return unfit(
             fill_monitor(&spec, &secrets).map_or_else(|it| it, |it| feasible::key_problems(&it)),
@@ -78,8 +87,12 @@ async fn renew(
     let Ok(config) = whole_config(keys, &channel) else { return Ok(()) };
     match fill_channel(&config, &secrets) {
         Ok(filled) if writes => {
-            (channel.config, channel.sealed_config) =
-                conceal_filled(keys, (organisation, owner.id), &config, &filled)?;
+            (channel.config, channel.sealed_config) = conceal_filled(
+                keys,
+                (organisation, ChannelId::from_uuid(owner.id)),
+                &config,
+                &filled,
+            )?;
             channel.revision += 1;
             channels::update(tx, &channel, channel.revision - 1).await?;
             Ok(())

@@ -6,7 +6,9 @@ use super::span::Span;
 use super::{Exporter, IncidentEvent};
 use crate::limits::SPAN_CHECKS;
 use hyperverge_api_types::Word;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
+use hyperverge_control_core::time::TimestampMicros;
 use hyperverge_control_store::results::Origin;
 use hyperverge_control_store::{Store, StoreError, history, spans};
 use hyperverge_logging::debug;
@@ -73,7 +75,7 @@ impl Exporter {
 }
 
 async fn names(store: &Store, checks: &[TracedCheck]) -> Result<Names, StoreError> {
-    let mut monitors: BTreeMap<Uuid, Vec<Uuid>> = BTreeMap::new();
+    let mut monitors: BTreeMap<OrganisationId, Vec<MonitorId>> = BTreeMap::new();
     for check in checks {
         monitors.entry(check.origin.organisation_id).or_default().push(check.row.monitor_id);
     }
@@ -92,8 +94,8 @@ impl TracedCheck {
             .kind(SpanKind::Client)
             .with("hyperverge.organisation.id", origin.organisation_id.to_string())
             .with("hyperverge.monitor.id", row.monitor_id.to_string())
-            .with_some("hyperverge.monitor.name", names.get(&row.monitor_id).cloned())
-            .with_some("hyperverge.region", names.get(&origin.region_id).cloned())
+            .with_some("hyperverge.monitor.name", names.get(&row.monitor_id.as_uuid()).cloned())
+            .with_some("hyperverge.region", names.get(&origin.region_id.as_uuid()).cloned())
             .with("hyperverge.agent.id", origin.agent_id.clone())
             .with("hyperverge.check.confirmation", row.burst_index > 0)
             .with("hyperverge.check.outcome", Word::from(outcome).to_string())
@@ -128,6 +130,6 @@ impl TracedCheck {
     }
 }
 
-fn time(unix_us: i64) -> SystemTime {
-    UNIX_EPOCH + Duration::from_micros(unix_us.max(0).unsigned_abs())
+fn time(unix_us: TimestampMicros) -> SystemTime {
+    UNIX_EPOCH + Duration::from_micros(unix_us.as_micros().max(0).unsigned_abs())
 }

@@ -3,6 +3,7 @@
 
 use super::check::WaitingChecks;
 use crate::limits::{SPAN_EXPORT, SPAN_FLUSH, SPAN_QUEUE};
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_logging::warn;
 use opentelemetry::trace::{SpanKind, TraceId};
 use opentelemetry::{Context, KeyValue};
@@ -15,7 +16,6 @@ use opentelemetry_sdk::trace::{
     ShouldSample, SpanData, SpanProcessor,
 };
 use std::time::Duration;
-use uuid::Uuid;
 
 /// Why nothing is exported. It never quotes a variable, which may hold a key.
 #[derive(Debug, thiserror::Error)]
@@ -45,7 +45,7 @@ impl Exporter {
     /// `None` unless the variables name a collector. `run` identifies this process.
     pub fn from_environment(
         client: impl HttpClient + 'static,
-        run: Uuid,
+        run: ProcessId,
     ) -> Result<Option<Self>, VariableError> {
         let is_off = word("OTEL_SDK_DISABLED").is_some_and(|it| it == "true")
             || word("OTEL_TRACES_EXPORTER").is_some_and(|it| !it.contains("otlp"));
@@ -115,7 +115,7 @@ fn sampler() -> Result<Sampler, VariableError> {
 }
 
 /// The variables override what the program says of itself.
-fn resource(run: Uuid) -> Resource {
+fn resource(run: ProcessId) -> Resource {
     let name = std::env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
     Resource::builder()
         .with_service_name("hyperverge-control-plane")

@@ -4,6 +4,7 @@ use super::Exporter;
 use super::check::TracedCheck;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_store::incidents::{EventKey, NewChange};
@@ -13,12 +14,11 @@ use hyperverge_logging::info;
 use hyperverge_protocol::trace_context::{TraceContext, TraceSeed};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// A change of a monitor's incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IncidentEvent {
-    monitor_id: Uuid,
+    monitor_id: MonitorId,
     pub(super) key: EventKey,
     pub(super) kind: EventKind,
     pub(super) verdict: Verdict,
@@ -73,13 +73,13 @@ impl StoredChecks {
         if events.is_empty() {
             return Ok(());
         }
-        let mut by_monitor: BTreeMap<Uuid, Vec<_>> = BTreeMap::new();
+        let mut by_monitor: BTreeMap<MonitorId, Vec<_>> = BTreeMap::new();
         for (origin, rows) in &self.batches {
             for row in rows {
                 by_monitor.entry(row.monitor_id).or_default().push((origin, row));
             }
         }
-        let mut by_organisation: BTreeMap<Uuid, Vec<_>> = BTreeMap::new();
+        let mut by_organisation: BTreeMap<OrganisationId, Vec<_>> = BTreeMap::new();
         for event in events {
             let is_recovery = matches!(event.kind, EventKind::Resolved | EventKind::Narrowed);
             let checks = by_monitor.get(&event.monitor_id).into_iter().flatten();
@@ -129,7 +129,11 @@ impl StoredChecks {
 /// The span that the agent has named to the target. A check without the header gets one too.
 fn context(origin: &Origin, row: &NewResult) -> TraceContext {
     let seed = row.details.as_deref().and_then(TraceSeed::from_details).unwrap_or_else(|| {
-        TraceSeed::new(row.monitor_id, row.revision.unsigned_abs(), origin.region_id.as_bytes())
+        TraceSeed::new(
+            row.monitor_id.as_uuid(),
+            row.revision.unsigned_abs(),
+            origin.region_id.as_bytes(),
+        )
     });
-    seed.check(row.slot, row.burst_id, row.burst_index)
+    seed.check(row.slot, row.burst_id.as_uuid(), row.burst_index)
 }

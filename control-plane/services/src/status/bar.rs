@@ -54,7 +54,7 @@ fn trouble(place: usize, day: &Day) -> Markup {
         let height = (HEIGHT * (LEAST + (1.0 - LEAST) * share)).round();
         html! {
             rect class=(kind) x=(place * DAY_WIDTH) y=(HEIGHT - height) width=(DAY_WIDTH) height=(height) {
-                title { (utc(day.begins_at).strftime("%-d %b")) ": " (words) }
+                title { (utc(day.begins_at.as_millis()).strftime("%-d %b")) ": " (words) }
             }
         }
     };

@@ -10,6 +10,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::ServerSettings;
+use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::{Standing, StatusPage};
 use hyperverge_control_store::{Store, StoreError, organisations, status_pages};
 use hyperverge_logging::warn;
@@ -18,12 +19,11 @@ use std::collections::HashMap;
 use std::io::Write;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Instant;
-use uuid::Uuid;
 
 /// A rendered page.
 #[derive(Debug)]
 pub struct Made {
-    pub id: Uuid,
+    pub id: StatusPageId,
     pub page: StatusPage,
     pub policy: PagePolicy,
     /// Changes whenever the content does.
@@ -35,7 +35,7 @@ pub struct Made {
 
 impl Made {
     fn new(
-        id: Uuid,
+        id: StatusPageId,
         page: StatusPage,
         standing: &Standing,
         times: KeptTimes,

@@ -1,24 +1,25 @@
 //! Reads the data of a status page from the database.
 
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::status_page::{
     DAYS, MonitorFacts, RegionTimes, ResponseTimes, Standing, StatusPage, TIMED_PARTS, standing,
 };
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::series::{self, Series};
 use hyperverge_control_store::status_pages::{self, StoredPage};
 use hyperverge_control_store::{Store, StoreError, Tx, charts, monitors, pasts, states};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
-const DAY_MS: i64 = 86_400_000;
-const HALF_HOUR_MS: i64 = DAY_MS / 48;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const HALF_HOUR_MS: TimeDelta = TimeDelta::from_mins(30);
 
 /// The published page that has or had this name, with its organisation and its present state.
 pub(super) async fn standing_of(
     store: &Store,
     name: &str,
-) -> Result<Option<(Uuid, StoredPage, Standing)>, StoreError> {
+) -> Result<Option<(OrganisationId, StoredPage, Standing)>, StoreError> {
     let mut tx = store.read().await?;
     let Some((organisation, stored)) = status_pages::at_address(&mut tx, name).await? else {
         return Ok(None);
@@ -30,7 +31,7 @@ pub(super) async fn standing_of(
 /// The response times of the first monitor of each part. No name of a region leaves this function.
 pub(super) async fn response_times(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     page: &StatusPage,
 ) -> Result<ResponseTimes, StoreError> {
     let firsts = page.parts().filter_map(|part| Some((&part.name, part.monitors.first()?)));
@@ -38,7 +39,7 @@ pub(super) async fn response_times(
     let names = firsts.iter().map(|(_, monitor)| (*monitor).clone()).collect();
     let ids = monitors::ids_of(tx, organisation, names).await?;
     let all = series::of_monitors(tx, organisation, ids.values().copied().collect()).await?;
-    let from = (tx.now().await? / HALF_HOUR_MS + 1) * HALF_HOUR_MS - DAY_MS;
+    let from = tx.now().await?.floor(HALF_HOUR_MS) + HALF_HOUR_MS - DAY_MS;
     let mut found = ResponseTimes::new();
     for (part, monitor) in firsts {
         for public in &page.response_times {
@@ -46,7 +47,8 @@ pub(super) async fn response_times(
                 ids.get(monitor) == Some(&it.monitor_id) && it.region == public.region
             };
             let Some(one) = all.iter().find(is_it) else { continue };
-            let chart = charts::chart(tx, one, from * 1_000, HALF_HOUR_MS * 1_000, 48).await?;
+            let chart =
+                charts::chart(tx, one, from.to_micros(), HALF_HOUR_MS.to_micros(), 48).await?;
             let half_hours = Vec::from_iter(chart.points().into_iter().map(|point| point.p50));
             if half_hours.iter().any(Option::is_some) {
                 let times = RegionTimes { label: public.label.clone(), half_hours };
@@ -60,8 +62,8 @@ pub(super) async fn response_times(
 /// The present state of a page. The posts come from the stored page, if there is one.
 pub(super) async fn now(
     tx: &mut Tx,
-    organisation: Uuid,
-    (page, stored): (&StatusPage, Option<Uuid>),
+    organisation: OrganisationId,
+    (page, stored): (&StatusPage, Option<StatusPageId>),
 ) -> Result<Standing, StoreError> {
     let now = tx.now().await?;
     let range = now - DAYS * DAY_MS..now;
@@ -69,14 +71,15 @@ pub(super) async fn now(
     let mut ids = monitors::ids_of(tx, organisation, names.clone()).await?;
     names.retain(|name| !ids.contains_key(name));
     ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
-    let all: Vec<Uuid> = ids.values().copied().collect();
+    let all: Vec<MonitorId> = ids.values().copied().collect();
     let verdicts = states::shown_verdicts(tx, organisation, &all).await?;
-    let mut pasts = pasts::read(tx, organisation, &all, &(range.start..now + 1)).await?;
+    let mut pasts =
+        pasts::read(tx, organisation, &all, &(range.start..now + TimeDelta::MILLISECOND)).await?;
     let open = incidents::open_of_monitors(tx, organisation, &all).await?;
     let failing = verdicts.values().filter(|state| state.verdict.gravity() > 0);
     let failing =
         failing.map(|state| state.monitor_id).chain(open.iter().filter_map(Incident::monitor_id));
-    let failing = Vec::from_iter(failing.collect::<BTreeSet<Uuid>>());
+    let failing = Vec::from_iter(failing.collect::<BTreeSet<MonitorId>>());
     let watched = states::watched(tx, organisation, &failing).await?;
     let specs = monitors::newest_specs(tx, organisation, all).await?;
     let facts = ids.into_iter().map(|(name, id)| {

@@ -5,6 +5,7 @@ use hyperverge_api_types::CorrectedSpan;
 use hyperverge_control_core::status_page::{
     PartStanding, PartState, Post, RegionTimes, ResponseTimes, Standing, Update, markdown,
 };
+use hyperverge_control_core::time::{Micros, Timestamp};
 use maud::{PreEscaped, html};
 use serde_json::{Value, json};
 
@@ -39,7 +40,7 @@ fn part(one: &PartStanding, times: Option<&Vec<RegionTimes>>) -> Value {
 }
 
 fn region(times: &RegionTimes) -> Value {
-    let ms = |us: Option<i64>| us.map(|us| (us / 100) as f64 / 10.0);
+    let ms = |us: Option<Micros>| us.map(|us| (us.as_micros() / 100) as f64 / 10.0);
     let half_hours = Vec::from_iter(times.half_hours.iter().copied().map(ms));
     json!({ "label": times.label, "median_ms": ms(times.median()), "half_hours_ms": half_hours })
 }
@@ -54,7 +55,7 @@ pub(crate) fn update(update: &Update) -> Value {
 }
 
 /// A post in the JSON for programs.
-pub(crate) fn post(post: &Post, now: i64) -> Value {
+pub(crate) fn post(post: &Post, now: Timestamp) -> Value {
     let updates = post.updates.iter().map(|one| {
         let mut shown = update(one);
         shown["at"] = rfc3339(one.at).into();
@@ -76,7 +77,7 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
     let mut posts: Vec<&Post> =
         [&standing.under_way, &standing.planned, &standing.past].into_iter().flatten().collect();
     posts.sort_by_key(|post| std::cmp::Reverse(post.changed_at()));
-    let updated = posts.first().map_or(0, |post| post.changed_at());
+    let updated = posts.first().map_or(Timestamp::UNIX_EPOCH, |post| post.changed_at());
     let feed = html! {
         feed xmlns="http://www.w3.org/2005/Atom" {
             id { (url) }

@@ -4,16 +4,17 @@ use super::{bar, corrections, policy, posts, response_times};
 use hyperverge_control_core::status_page::{
     PartStanding, PartState, ResponseTimes, Standing, StatusPage,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::date::utc;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-pub(super) fn rfc3339(ms: i64) -> String {
-    format!("{:.0}Z", utc(ms))
+pub(super) fn rfc3339(ms: Timestamp) -> String {
+    format!("{:.0}Z", utc(ms.as_millis()))
 }
 
 /// A time in UTC. The script shows it in the visitor's time zone.
-pub(super) fn moment(ms: i64, format: &str) -> Markup {
-    html! { time datetime=(rfc3339(ms)) { (utc(ms).strftime(format)) } }
+pub(super) fn moment(ms: Timestamp, format: &str) -> Markup {
+    html! { time datetime=(rfc3339(ms)) { (utc(ms.as_millis()).strftime(format)) } }
 }
 
 pub(super) fn page(

@@ -18,9 +18,9 @@ pub(crate) use feed::{post as post_for_programs, update as update_for_programs};
 pub use own_host::at_own_host;
 pub use policy::PagePolicy;
 
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_store::{StoreError, Tx, status_pages};
-use uuid::Uuid;
 
 /// Only badges have this type.
 pub const BADGE_TYPE: &str = "image/svg+xml";
@@ -51,7 +51,7 @@ impl Form {
 /// A page as visitors would see it, before it is saved.
 pub async fn preview(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     page: &StatusPage,
     public_url: &str,
 ) -> Result<String, StoreError> {

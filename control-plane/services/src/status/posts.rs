@@ -2,6 +2,7 @@
 
 use super::html::moment;
 use hyperverge_control_core::status_page::{Post, PostKind, Update, markdown};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use maud::{Markup, PreEscaped, html};
 
 const MINUTE: &str = "%-d %b, %H:%M UTC";
@@ -24,11 +25,11 @@ pub(super) fn full(post: &Post) -> Markup {
 }
 
 /// Planned or past posts. Each opens to its updates.
-pub(super) fn list(heading: &str, posts: &[Post], now: i64) -> Markup {
+pub(super) fn list(heading: &str, posts: &[Post], now: Timestamp) -> Markup {
     html! { section { h2 { (heading) } ul class="card" { @for post in posts { li { (brief(post, now)) } } } } }
 }
 
-fn brief(post: &Post, now: i64) -> Markup {
+fn brief(post: &Post, now: Timestamp) -> Markup {
     let is_cancelled = post.is_cancelled();
     let end = post.over_at(now).filter(|_| !is_cancelled).or(post.ends_at);
     let is_work = post.kind == PostKind::Maintenance;
@@ -65,8 +66,8 @@ fn news(update: &Update) -> Markup {
     }
 }
 
-fn in_words(ms: i64) -> String {
-    let minutes = ms.max(0) / 60_000;
+fn in_words(ms: TimeDelta) -> String {
+    let minutes = ms.as_millis().max(0) / 60_000;
     match (minutes / 1_440, minutes / 60 % 24, minutes % 60) {
         (0, 0, minutes) => format!("{minutes} min"),
         (0, hours, 0) => format!("{hours} h"),

@@ -3,14 +3,15 @@
 use super::facts;
 use crate::limits::{STATUS_TIMES_AGE, STATUS_TIMES_READING};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{OrganisationId, StatusPageId};
 use hyperverge_control_core::status_page::{RegionTimes, ResponseTimes, StatusPage};
+use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::latency;
 use hyperverge_control_store::Store;
 use hyperverge_control_store::status_pages::StoredPage;
 use hyperverge_logging::warn;
 use maud::{Markup, html};
 use std::time::Instant;
-use uuid::Uuid;
 
 /// The height of a chart in its own units.
 const HEIGHT: i64 = 100;
@@ -20,13 +21,17 @@ const HEIGHT: i64 = 100;
 pub(super) struct KeptTimes {
     pub(super) parts: ResponseTimes,
     /// The id and the revision of the page.
-    page: (Uuid, i64),
+    page: (StatusPageId, i64),
     read_at: Instant,
 }
 
 impl KeptTimes {
     /// An error leaves them empty, because the states must still be shown.
-    pub(super) async fn read(store: &Store, organisation: Uuid, stored: &StoredPage) -> Self {
+    pub(super) async fn read(
+        store: &Store,
+        organisation: OrganisationId,
+        stored: &StoredPage,
+    ) -> Self {
         let mut parts = ResponseTimes::new();
         if !stored.page.response_times.is_empty() {
             let reading = async {
@@ -61,7 +66,7 @@ pub(super) fn section(page: &StatusPage, times: &ResponseTimes) -> Markup {
 /// The regions of a part share their scale, which begins at zero.
 fn charts(regions: &[RegionTimes]) -> Markup {
     let all = regions.iter().flat_map(|region| region.half_hours.iter().flatten());
-    let top = all.copied().max().unwrap_or(0).max(1);
+    let top = all.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
     html! {
         dl {
             @for region in regions {
@@ -75,12 +80,12 @@ fn charts(regions: &[RegionTimes]) -> Markup {
 }
 
 /// A half hour without a successful check is a gap.
-fn chart(points: &[Option<i64>], top: i64) -> Markup {
+fn chart(points: &[Option<Micros>], top: Micros) -> Markup {
     let (mut line, mut area) = (String::new(), String::new());
     let placed: Vec<_> = points.iter().enumerate().collect();
     for run in placed.split(|(_, us)| us.is_none()) {
         let (Some((first, _)), Some((last, _))) = (run.first(), run.last()) else { continue };
-        let y = |us: &Option<i64>| HEIGHT - us.unwrap_or(0) * (HEIGHT - 6) / top;
+        let y = |us: &Option<Micros>| HEIGHT - us.unwrap_or(Micros::ZERO) * (HEIGHT - 6) / top;
         let path = Vec::from_iter(run.iter().map(|(x, us)| format!("{x} {}", y(us)))).join(" ");
         line += &format!("M{path}h0");
         area += &format!("M{path} {last} {HEIGHT} {first} {HEIGHT}z");

@@ -3,21 +3,22 @@
 use super::{AgentState, Batch};
 use crate::{Row, StoreError, Tx, listed_bytes, listed_id, rows_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{AgentSessionId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// A lane that is locked until the commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LockedLane {
-    pub organisation_id: Uuid,
+    pub organisation_id: OrganisationId,
     pub next_number: i64,
     /// Whether the agent may take part.
     pub state: AgentState,
     /// The version of the set that last changed the agent's assignments.
     pub content_version: Option<i64>,
     /// The newest session of the agent.
-    pub session_id: Option<Uuid>,
+    pub session_id: Option<AgentSessionId>,
 }
 
 macro_rules! lanes {
@@ -56,8 +57,8 @@ pub async fn lock_lanes(
 /// a conflict if a lane expects another number.
 pub async fn insert_batches(
     tx: &mut Tx,
-    batches: &[(Uuid, &str, Batch)],
-    now: i64,
+    batches: &[(OrganisationId, &str, Batch)],
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let advance = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint, number bigint],
         "UPDATE agent_lanes SET next_number = next_number + 1
@@ -87,8 +88,8 @@ pub async fn insert_batches(
 /// is after `latest`, because then the clock was set back since. Returns how many changed.
 pub async fn raise_complete_through(
     tx: &mut Tx,
-    reported: &[(&str, i64)],
-    latest: i64,
+    reported: &[(&str, Timestamp)],
+    latest: Timestamp,
 ) -> Result<u64, StoreError> {
     if reported.is_empty() {
         return Ok(0);

@@ -2,7 +2,8 @@
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
-use uuid::Uuid;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::Timestamp;
 
 /// The number of the next batch that a lane expects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,13 +25,13 @@ pub struct Batch {
     pub duplicates: i64,
     pub refused: i64,
     /// The agent has reported everything up to this time. `None` if the batch does not say.
-    pub complete_through: Option<i64>,
+    pub complete_through: Option<Timestamp>,
 }
 
 /// The next number of each of the agent's lanes.
 pub async fn lanes(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
 ) -> Result<Vec<LaneMark>, StoreError> {
     const SQL: &str = "SELECT lane, next_number FROM agent_lanes
@@ -44,7 +45,7 @@ pub async fn lanes(
 /// Raises the next number of a lane to `number`. Never lowers it.
 pub async fn raise_lane(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     lane: i64,
     number: i64,
@@ -57,7 +58,7 @@ pub async fn raise_lane(
 /// The batch stored under this number; `None` also if retention has deleted it.
 pub async fn find_batch(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     lane: i64,
     number: i64,

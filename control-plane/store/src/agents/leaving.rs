@@ -2,14 +2,14 @@
 
 use crate::params;
 use crate::{StoreError, Tx};
-use uuid::Uuid;
+use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 
 /// Stores that the agent of this session stops. Returns whether its region has another one online.
 pub async fn leave(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
-    session_id: Uuid,
+    session_id: AgentSessionId,
 ) -> Result<bool, StoreError> {
     const LEAVE: &str = "UPDATE agents SET has_left = TRUE
         WHERE organisation_id = $1 AND id = $2 AND session_id = $3 RETURNING region_id";
@@ -18,14 +18,14 @@ pub async fn leave(
         AND NOT has_left LIMIT 1";
     let left = tx.fetch_optional(LEAVE, params![organisation_id, agent_id, session_id]).await?;
     let Some(left) = left else { return Ok(false) };
-    let region_id: Uuid = left.get("region_id")?;
+    let region_id: RegionId = left.get("region_id")?;
     Ok(tx.fetch_optional(OTHER, params![organisation_id, region_id]).await?.is_some())
 }
 
 /// Begins or ends the draining of an agent.
 pub async fn set_draining(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     is_draining: bool,
 ) -> Result<(), StoreError> {

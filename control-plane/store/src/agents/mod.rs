@@ -13,7 +13,8 @@ mod reports;
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Fingerprints;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{AgentSessionId, EnrollmentTokenId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 pub use batches::{LockedLane, insert_batches, lock_lanes, raise_complete_through};
 pub use keys::{
@@ -66,28 +67,28 @@ impl std::str::FromStr for AgentState {
 /// A stored agent, with the name of its region.
 #[derive(Debug, Clone)]
 pub struct Agent {
-    pub organisation_id: Uuid,
+    pub organisation_id: OrganisationId,
     pub id: String,
     /// Raw ed25519 key, 32 bytes.
     pub public_key: Vec<u8>,
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub region: String,
     pub state: AgentState,
     pub state_reason: Option<String>,
     pub host_name: String,
     pub version: String,
     pub capabilities: Vec<String>,
-    pub enrolled_at: i64,
-    pub last_heartbeat_at: Option<i64>,
-    pub session_id: Option<Uuid>,
-    pub wall_skew_ms: Option<i64>,
+    pub enrolled_at: Timestamp,
+    pub last_heartbeat_at: Option<Timestamp>,
+    pub session_id: Option<AgentSessionId>,
+    pub wall_skew_ms: Option<TimeDelta>,
     /// The agent has reported everything up to this time.
-    pub complete_through: Option<i64>,
+    pub complete_through: Option<Timestamp>,
     /// The set that the agent says it works from.
     pub accepted_version: Option<i64>,
-    pub lost_at: Option<i64>,
+    pub lost_at: Option<Timestamp>,
     /// The enrolment token that it used last.
-    pub token_id: Option<Uuid>,
+    pub token_id: Option<EnrollmentTokenId>,
     pub is_draining: bool,
     pub is_ephemeral: bool,
     /// The fingerprint of `public_key`, if that is not its first key.
@@ -109,17 +110,17 @@ pub struct AgentFilter {
 /// An agent that enrols.
 #[derive(Debug, Clone)]
 pub struct NewAgent<'a> {
-    pub organisation_id: Uuid,
+    pub organisation_id: OrganisationId,
     pub id: &'a str,
     pub public_key: &'a [u8],
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub host_name: &'a str,
     pub version: &'a str,
 }
 
 /// Enrols an agent with its two lanes, and notes that its region has had an agent. Returns
 /// [`StoreError::Conflict`] if the key is already enrolled.
-pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: i64) -> Result<(), StoreError> {
+pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: Timestamp) -> Result<(), StoreError> {
     const AGENT: &str = "INSERT INTO agents (organisation_id, id, public_key, region_id, state,
             host_name, version, capabilities, enrolled_at)
         VALUES ($1, $2, $3, $4, 'enrolled', $5, $6, '[]', $7)";
@@ -153,7 +154,7 @@ pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
 /// A page of the organisation's agents in the order of their ids, after `after`.
 pub async fn list(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     filter: &AgentFilter,
     after: Option<&str>,
     limit: i64,
@@ -172,7 +173,7 @@ pub async fn list(
 /// stays revoked.
 pub async fn set_state(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     id: &str,
     state: AgentState,
     reason: &str,

@@ -5,26 +5,27 @@ use super::AgentState;
 use crate::limits::{SETTLE_AFTER_LOSS_MS, SETTLE_MS};
 use crate::{StoreError, Tx, json_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 use hyperverge_control_core::shared_key::Processes;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::AgentTrust;
-use uuid::Uuid;
 
 /// What an agent says about itself when its session begins.
 #[derive(Debug, Clone)]
 pub struct Hello<'a> {
-    pub session_id: Uuid,
+    pub session_id: AgentSessionId,
     pub processes: Processes,
     pub version: &'a str,
     pub host_name: &'a str,
     pub capabilities: &'a [String],
     /// The agent's wall clock minus the database's. People see it, and nothing else uses it.
-    pub wall_skew_ms: i64,
+    pub wall_skew_ms: TimeDelta,
 }
 
 /// Locks the agent, and returns the processes of its newest sessions.
 pub async fn lock_processes(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
 ) -> Result<Processes, StoreError> {
     const PLAIN: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
@@ -43,10 +44,10 @@ pub async fn lock_processes(
 /// not take part.
 pub async fn begin_session(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     hello: &Hello<'_>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE agents SET session_id = $3, version = $4, host_name = $5,
             capabilities = $6, wall_skew_ms = $7, last_heartbeat_at = $8, process_id = $9,
@@ -76,9 +77,9 @@ pub async fn begin_session(
 /// Marks the agent as offline from `now` on.
 pub async fn mark_lost(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE agents SET lost_at = $3
         WHERE organisation_id = $1 AND id = $2 AND lost_at IS NULL";
@@ -88,7 +89,7 @@ pub async fn mark_lost(
 /// Marks the agent as online again.
 pub async fn mark_found(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE agents SET lost_at = NULL
@@ -100,9 +101,9 @@ pub async fn mark_found(
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heartbeat {
     pub id: String,
-    pub region_id: Uuid,
-    pub last_heartbeat_at: Option<i64>,
-    pub lost_at: Option<i64>,
+    pub region_id: RegionId,
+    pub last_heartbeat_at: Option<Timestamp>,
+    pub lost_at: Option<Timestamp>,
     pub is_draining: bool,
     pub is_ephemeral: bool,
 }
@@ -110,7 +111,7 @@ pub struct Heartbeat {
 /// The last heartbeat of each agent in `state`, by id.
 pub async fn heartbeats(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     state: AgentState,
 ) -> Result<Vec<Heartbeat>, StoreError> {
     const SQL: &str = "SELECT id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral
@@ -128,9 +129,9 @@ pub async fn heartbeats(
 /// Marks these agents as distrusted from `now` on.
 pub async fn lose_trust(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_ids: Vec<String>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let lost = crate::among!(tx, "UPDATE agents SET discredited_at = $2
         WHERE organisation_id = $1 AND id ", texts "$3", "");
@@ -145,9 +146,9 @@ pub async fn lose_trust(
 /// Marks these agents as trusted again from `now` on.
 pub async fn regain_trust(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_ids: Vec<String>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let regained = crate::among!(tx, "UPDATE agents SET discredited_at = NULL
         WHERE organisation_id = $1 AND id ", texts "$2", "");
@@ -158,7 +159,10 @@ pub async fn regain_trust(
 }
 
 /// Every enrolled agent, by id.
-pub async fn standings(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<AgentTrust>, StoreError> {
+pub async fn standings(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<AgentTrust>, StoreError> {
     const SQL: &str = "SELECT id, host_name, region_id, discredited_at FROM agents
         WHERE organisation_id = $1 AND state = 'enrolled' ORDER BY id";
     let rows = tx.fetch_all(SQL, params![organisation_id]).await?;

@@ -2,17 +2,18 @@
 
 use crate::params;
 use crate::{Dialect, StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::ids::AgentSessionId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// What a session has reported since the last write.
 #[derive(Debug, Clone, Copy)]
 pub struct SessionReport<'a> {
     pub agent_id: &'a str,
-    pub session_id: Uuid,
+    pub session_id: AgentSessionId,
     /// `None` without a heartbeat.
-    pub wall_skew_ms: Option<i64>,
+    pub wall_skew_ms: Option<TimeDelta>,
     pub accepted_version: Option<i64>,
 }
 
@@ -21,8 +22,8 @@ pub struct SessionReport<'a> {
 pub async fn store_reports(
     tx: &mut Tx,
     reports: &[SessionReport<'_>],
-    now: i64,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    now: Timestamp,
+) -> Result<BTreeSet<AgentSessionId>, StoreError> {
     // Ingest locks agents in the same order.
     const LOCK: &str = "SELECT 1 FROM agents WHERE id = ANY($1) ORDER BY id FOR NO KEY UPDATE";
     if reports.is_empty() {

@@ -6,14 +6,20 @@ use crate::limits::GROUP_NEWS_MS;
 use crate::{Row, StoreError, Tx, listed_id, rows_text, states};
 use crate::{from_row, params};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::Mark;
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use uuid::Uuid;
 
 /// A mark with its id.
 pub type StoredMark = (Uuid, Mark);
 
-pub async fn insert(tx: &mut Tx, organisation_id: Uuid, marks: &[Mark]) -> Result<(), StoreError> {
+pub async fn insert(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    marks: &[Mark],
+) -> Result<(), StoreError> {
     if marks.is_empty() {
         return Ok(());
     }
@@ -23,48 +29,56 @@ pub async fn insert(tx: &mut Tx, organisation_id: Uuid, marks: &[Mark]) -> Resul
     let rows = marks.iter().map(|Mark { incident_id, due_at, announced_since }| {
         json!({ "incident_id": listed_id(*incident_id), "due_at": due_at, "announced_since": announced_since })
     });
-    tx.execute(sql, params![organisation_id, clock::new_id(), rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, clock::new_id::<Uuid>(), rows_text(rows)])
+        .await
+        .map(drop)
 }
 
 /// Marks all open incidents after a change of a channel, a route, a suppression or an objective.
-pub async fn all(tx: &mut Tx, organisation_id: Uuid) -> Result<(), StoreError> {
+pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT organisation_id, $2, $3, 0 FROM incidents
         WHERE organisation_id = $1 AND resolved_at IS NULL LIMIT 1";
-    tx.execute(SQL, params![organisation_id, Uuid::nil(), clock::new_id()]).await.map(drop)
+    tx.execute(SQL, params![organisation_id, IncidentId::nil(), clock::new_id::<Uuid>()])
+        .await
+        .map(drop)
 }
 
 /// Marks the open incidents of a monitor that was edited.
 pub async fn monitor(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT organisation_id, id, $3, 0 FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2 AND resolved_at IS NULL";
-    tx.execute(SQL, params![organisation_id, monitor_id.to_string(), clock::new_id()])
+    tx.execute(SQL, params![organisation_id, monitor_id.to_string(), clock::new_id::<Uuid>()])
         .await
         .map(drop)
 }
 
 /// Replaces the marks of [`all`] by one for each group and each other incident.
-pub async fn spread(tx: &mut Tx, organisation_id: Uuid) -> Result<(), StoreError> {
+pub async fn spread(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
     const ALL: &str = "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
     const EACH: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT $1, lead_id, $2, 0 FROM (SELECT DISTINCT COALESCE(g.lead_incident_id, i.id) AS lead_id
             FROM incidents i
             LEFT JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
             WHERE i.organisation_id = $1 AND i.resolved_at IS NULL AND i.announced_at IS NOT NULL) AS leads";
-    tx.execute(ALL, params![organisation_id, Uuid::nil()]).await?;
-    tx.execute(EACH, params![organisation_id, clock::new_id()]).await.map(drop)
+    tx.execute(ALL, params![organisation_id, IncidentId::nil()]).await?;
+    tx.execute(EACH, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
 }
 
 /// The incidents to compare at `now`, each with its organisation: those with a mark that is due, and those
 /// that an older version announced. Those with a time come first, such as a step of an escalation.
 ///
 /// While results wait, so does news of a group that people know. One comparison then covers more of it.
-pub async fn due(tx: &mut Tx, now: i64, limit: i64) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+pub async fn due(
+    tx: &mut Tx,
+    now: Timestamp,
+    limit: i64,
+) -> Result<Vec<(OrganisationId, IncidentId)>, StoreError> {
     const MARKED: &str = "SELECT organisation_id, incident_id FROM alert_marks m
         WHERE due_at <= $1 AND CASE WHEN announced_since BETWEEN $3 AND $1
             THEN (SELECT 1 FROM incidents i CROSS JOIN incident_groups g
@@ -75,7 +89,7 @@ pub async fn due(tx: &mut Tx, now: i64, limit: i64) -> Result<Vec<(Uuid, Uuid)>,
     const OLDER: &str = "SELECT organisation_id, id AS incident_id FROM incidents
         WHERE resolved_at IS NULL AND announced_at IS NULL AND (paged OR told_quietly) LIMIT $1";
     let waits_from =
-        if states::is_catching_up(tx, now).await? { now - GROUP_NEWS_MS } else { i64::MAX };
+        if states::is_catching_up(tx, now).await? { now - GROUP_NEWS_MS } else { Timestamp::MAX };
     let mut rows = tx.fetch_all(MARKED, params![now, limit, waits_from]).await?;
     rows.extend(tx.fetch_all(OLDER, params![limit]).await?);
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
@@ -84,8 +98,8 @@ pub async fn due(tx: &mut Tx, now: i64, limit: i64) -> Result<Vec<(Uuid, Uuid)>,
 /// The marks of these incidents.
 pub async fn of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: &[Uuid],
+    organisation_id: OrganisationId,
+    ids: &[IncidentId],
 ) -> Result<Vec<StoredMark>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM alert_marks WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, ids.to_vec()], read).await
@@ -94,8 +108,8 @@ pub async fn of(
 /// The marks of changes of these groups' members.
 pub async fn of_groups(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    groups: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    groups: Vec<GroupId>,
 ) -> Result<Vec<StoredMark>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.* FROM alert_marks m CROSS JOIN incidents i
         WHERE m.due_at = 0 AND m.organisation_id = $1 AND i.organisation_id = $1 AND i.id = m.incident_id
@@ -109,7 +123,7 @@ fn read(row: &Row) -> Result<StoredMark, StoreError> {
 
 pub async fn delete(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     marks: &[StoredMark],
 ) -> Result<(), StoreError> {
     if marks.is_empty() {

@@ -9,10 +9,11 @@ pub use reception::{receptions, unaccepted};
 
 use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{AlertKey, HeldMember, Outbox};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How many rows one statement writes.
 const TOGETHER: usize = 5_000;
@@ -20,8 +21,8 @@ const TOGETHER: usize = 5_000;
 /// The rows of these incidents, and the other members of the open alerts that they lead.
 pub async fn members(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: &[Uuid],
+    organisation_id: OrganisationId,
+    ids: &[IncidentId],
 ) -> Result<Vec<HeldMember>, StoreError> {
     let own = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
@@ -35,7 +36,7 @@ pub async fn members(
 /// Adds or replaces rows.
 pub async fn put(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     rows: &[HeldMember],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
@@ -65,8 +66,8 @@ pub async fn put(
 /// has withdrawn does not count, so it is due again if that is undone.
 pub async fn outbox(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    leads: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    leads: Vec<IncidentId>,
 ) -> Result<BTreeMap<AlertKey, Outbox>, StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, channel_id,
             COALESCE(MAX(CASE WHEN kind <> 'reminder' OR state <> 'superseded' OR outcome_unknown
@@ -79,7 +80,7 @@ pub async fn outbox(
         " GROUP BY incident_id, channel_id");
     let mut found = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, leads]).await? {
-        let is_ended = row.get::<Option<i64>>("ended_at")? == Some(row.get("at")?);
+        let is_ended = row.get::<Option<Timestamp>>("ended_at")? == Some(row.get("at")?);
         let outbox = from_row!(row => Outbox {
             get: at, first_event;
             .. end_event: row.get::<Option<i64>>("end_event")?.filter(|_| is_ended),

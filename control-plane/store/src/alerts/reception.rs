@@ -2,17 +2,17 @@
 
 use crate::params;
 use crate::{StoreError, Tx};
+use hyperverge_control_core::ids::{ChannelId, IncidentId, OrganisationId};
 use hyperverge_control_core::paging::Reception;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// What became of these incidents in each channel, by incident and channel. A delivery in a summary
 /// shares its state. Retention deletes no delivery that waits or is dead, so a missing one was accepted.
 pub async fn receptions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, BTreeMap<Uuid, Reception>>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
+) -> Result<BTreeMap<IncidentId, BTreeMap<ChannelId, Reception>>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.incident_id, m.channel_id, MAX(CAST(CASE
             WHEN m.event_number IS NULL OR COALESCE(s.state, d.state) = 'pending' THEN 1
             WHEN d.state = 'superseded' AND NOT d.outcome_unknown THEN 0
@@ -23,7 +23,7 @@ pub async fn receptions(
             AND d.event_number >= m.event_number AND d.channel_id = m.channel_id
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE m.organisation_id = $1 AND m.incident_id ", uuids "$2", " GROUP BY m.incident_id, m.channel_id");
-    let mut found: BTreeMap<Uuid, BTreeMap<Uuid, Reception>> = BTreeMap::new();
+    let mut found: BTreeMap<IncidentId, BTreeMap<ChannelId, Reception>> = BTreeMap::new();
     if ids.is_empty() {
         return Ok(found);
     }
@@ -41,9 +41,9 @@ pub async fn receptions(
 /// Those of these incidents that have deliveries, of which none was accepted.
 pub async fn unaccepted(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    leads: Vec<Uuid>,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    leads: Vec<IncidentId>,
+) -> Result<BTreeSet<IncidentId>, StoreError> {
     let sql = crate::among!(tx, "SELECT d.incident_id FROM deliveries d
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE d.organisation_id = $1 AND d.incident_id ", uuids "$2", " GROUP BY d.incident_id

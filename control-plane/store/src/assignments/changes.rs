@@ -3,14 +3,15 @@
 use super::Assignment;
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
-use uuid::Uuid;
 
 /// Stores new assignments, or resumes ended ones with the same first slot. Returns
 /// [`StoreError::Conflict`] if one of the regions has a current one.
 pub async fn assign(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     all: &[Assignment],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
@@ -46,9 +47,9 @@ pub async fn assign(
 /// there were.
 pub async fn end(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    all: &[(Uuid, Uuid, i64)],
-    now: i64,
+    organisation_id: OrganisationId,
+    all: &[(MonitorId, RegionId, i64)],
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, slot bigint],
         "UPDATE assignments SET ended_at = $3, last_slot = l.slot FROM listed l

@@ -4,8 +4,9 @@ use crate::agents::AgentState;
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::assignment::{Agent, Current, Health, Region};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Regions and agents.
 #[derive(Debug, Clone)]
@@ -19,16 +20,16 @@ pub struct Fleet {
 #[derive(Debug, Clone)]
 pub struct FleetAgent {
     pub id: String,
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub state: AgentState,
     pub capabilities: Vec<String>,
-    pub last_heartbeat_at: Option<i64>,
-    pub lost_at: Option<i64>,
-    pub complete_through: Option<i64>,
+    pub last_heartbeat_at: Option<Timestamp>,
+    pub lost_at: Option<Timestamp>,
+    pub complete_through: Option<Timestamp>,
     /// Whether the agent is distrusted.
     pub distrusted: bool,
     pub version: String,
-    pub settled_at: Option<i64>,
+    pub settled_at: Option<Timestamp>,
     /// It has announced that it stops.
     pub has_left: bool,
     pub is_draining: bool,
@@ -48,7 +49,7 @@ impl FleetAgent {
     }
 
     /// The agent as the planner sees it at `now`.
-    pub fn at(&self, now: i64) -> Agent {
+    pub fn at(&self, now: Timestamp) -> Agent {
         Agent {
             id: self.id.clone(),
             region_id: self.region_id,
@@ -68,7 +69,7 @@ impl FleetAgent {
 
 /// Reads the organisation's regions and agents, agents in the order of their ids. A revoked agent
 /// is left out once its monitors have moved.
-pub async fn fleet(tx: &mut Tx, organisation_id: Uuid) -> Result<Fleet, StoreError> {
+pub async fn fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet, StoreError> {
     const AGENTS: &str = "SELECT id, region_id, state, capabilities, last_heartbeat_at, lost_at,
             complete_through, discredited_at, version, settled_at, has_left, is_draining,
             trusted_keys
@@ -87,7 +88,7 @@ pub async fn fleet(tx: &mut Tx, organisation_id: Uuid) -> Result<Fleet, StoreErr
                         settled_at, has_left, is_draining;
                     word: state, trusted_keys;
                     json: capabilities;
-                    .. distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
+                    .. distrusted: row.get::<Option<Timestamp>>("discredited_at")?.is_some(),
                 }))
             })
             .collect::<Result<_, StoreError>>()?,
@@ -95,7 +96,10 @@ pub async fn fleet(tx: &mut Tx, organisation_id: Uuid) -> Result<Fleet, StoreErr
 }
 
 /// The regions that have had an agent and are not retired, by name.
-pub async fn regions(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Region>, StoreError> {
+pub async fn regions(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<Region>, StoreError> {
     const SQL: &str = "SELECT id, name, CAST(CASE WHEN private_from IS NOT NULL
             AND private_until IS NULL THEN 1 ELSE 0 END AS BIGINT) AS is_private
         FROM regions WHERE organisation_id = $1
@@ -108,7 +112,7 @@ pub async fn regions(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Region>, 
 /// How many monitors the agent checks.
 pub async fn count_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS monitors FROM assignments
@@ -121,12 +125,12 @@ pub async fn count_of(
 /// `limit` failures are read.
 pub async fn of_failing(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     limit: i64,
 ) -> Result<Vec<(Current, bool)>, StoreError> {
     const SQL: &str = "SELECT monitor_id, region_id FROM region_states
         WHERE organisation_id = $1 AND failures > 0 ORDER BY monitor_id LIMIT $2";
-    let mut failing: BTreeSet<(Uuid, Uuid)> = BTreeSet::new();
+    let mut failing: BTreeSet<(MonitorId, RegionId)> = BTreeSet::new();
     for row in tx.fetch_all(SQL, params![organisation_id, limit]).await? {
         failing.insert((row.get("monitor_id")?, row.get("region_id")?));
     }

@@ -3,10 +3,11 @@
 
 use crate::{StoreError, Tx, gather, gathered, params};
 use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::AssignedSlots;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde::Deserialize;
 use std::collections::HashMap;
-use uuid::Uuid;
 
 /// A current or ended assignment of one agent.
 #[derive(Debug, Clone)]
@@ -21,9 +22,9 @@ pub struct HeldAssignment {
 /// Every assignment of these monitors in a region, by agent.
 pub async fn held_by(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<HashMap<String, Vec<HeldAssignment>>, StoreError> {
     let mut held: HashMap<String, Vec<HeldAssignment>> = HashMap::new();
     if monitor_ids.is_empty() {
@@ -63,10 +64,10 @@ struct HeldRow {
     revision: i64,
     first_slot: i64,
     last_slot: Option<i64>,
-    anchor_ms: i64,
-    interval_ms: i64,
-    first_due_ms: Option<i64>,
+    anchor_ms: Timestamp,
+    interval_ms: TimeDelta,
+    first_due_ms: Option<Timestamp>,
     refusal: Option<String>,
     has_refused: Option<u8>,
-    monitor_id: Uuid,
+    monitor_id: MonitorId,
 }

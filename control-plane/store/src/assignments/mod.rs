@@ -12,7 +12,8 @@ mod unplanned;
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::assignment::{Current, Slots};
-use uuid::Uuid;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 pub use changes::{assign, end};
 pub use fleet::{Fleet, FleetAgent, count_of, fleet, of_failing, regions};
@@ -30,24 +31,24 @@ pub use unplanned::{Unplanned, add_unplanned, is_on_its_way, remove_unplanned, u
 /// A stored assignment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assignment {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
     /// Slot k is due at `anchor_ms` + k × `interval_ms`.
     pub first_slot: i64,
-    pub anchor_ms: i64,
-    pub interval_ms: i64,
+    pub anchor_ms: Timestamp,
+    pub interval_ms: TimeDelta,
     /// When the first slot is due, if that is later than its beginning.
-    pub first_due_ms: Option<i64>,
-    pub assigned_at: i64,
-    pub ended_at: Option<i64>,
+    pub first_due_ms: Option<Timestamp>,
+    pub assigned_at: Timestamp,
+    pub ended_at: Option<Timestamp>,
     /// The last slot of an ended assignment.
     pub last_slot: Option<i64>,
     /// How far the previous agent had reported, if it checked the same revision.
-    pub predecessor_through: Option<i64>,
+    pub predecessor_through: Option<Timestamp>,
     /// When its first check started that succeeded or failed.
-    pub able_at: Option<i64>,
+    pub able_at: Option<Timestamp>,
     /// Its agent refused the newest check: `current`, or `earlier` if it has restarted since.
     pub refusal: Option<String>,
 }
@@ -82,8 +83,8 @@ impl From<Assignment> for Current {
 /// The current assignments of these monitors, by monitor and region.
 pub async fn current_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Assignment>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM assignments
         WHERE organisation_id = $1 AND ended_at IS NULL AND monitor_id ", uuids "$2",
@@ -95,8 +96,8 @@ pub async fn current_of(
 /// assignment continues after its last slot.
 pub async fn newest_ended(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Assignment>, StoreError> {
     let sql = crate::among!(tx, "SELECT a.* FROM assignments a
         JOIN monitors m ON m.organisation_id = a.organisation_id AND m.id = a.monitor_id

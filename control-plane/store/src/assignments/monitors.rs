@@ -3,13 +3,14 @@
 use crate::{StoreError, Tx, specs};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// A monitor with its stored specification.
 #[derive(Debug, Clone)]
 pub struct PlannedMonitor {
-    pub id: Uuid,
+    pub id: MonitorId,
     pub revision: i64,
     pub enabled: bool,
     /// JSON with a marker in place of each secret.
@@ -19,7 +20,11 @@ pub struct PlannedMonitor {
 
 impl PlannedMonitor {
     /// The JSON of the specification with its secrets.
-    pub fn whole_spec(&self, keys: &Keys, organisation_id: Uuid) -> Result<String, StoreError> {
+    pub fn whole_spec(
+        &self,
+        keys: &Keys,
+        organisation_id: OrganisationId,
+    ) -> Result<String, StoreError> {
         specs::whole(keys, organisation_id, self.id, &self.open_spec, self.sealed_spec.as_deref())
     }
 }
@@ -27,12 +32,12 @@ impl PlannedMonitor {
 /// What an agent must check for one monitor.
 #[derive(Debug)]
 pub struct AssignedMonitor {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     pub first_slot: i64,
-    pub anchor_ms: i64,
-    pub interval_ms: i64,
-    pub first_due_ms: Option<i64>,
+    pub anchor_ms: Timestamp,
+    pub interval_ms: TimeDelta,
+    pub first_due_ms: Option<Timestamp>,
     /// The JSON of the specification with its secrets, or an error if they cannot be read.
     pub spec: Result<String, StoreError>,
 }
@@ -40,8 +45,8 @@ pub struct AssignedMonitor {
 /// The existing ones of these monitors, by id.
 pub async fn planned(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<PlannedMonitor>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.id, m.revision, m.enabled, m.open_spec, r.sealed_spec
         FROM monitors m JOIN monitor_revisions r ON r.organisation_id = m.organisation_id
@@ -60,10 +65,10 @@ pub async fn planned(
 /// Up to `limit` ids after `after`, of all monitors that exist or that an agent still has.
 pub async fn ids_after(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    after: Uuid,
+    organisation_id: OrganisationId,
+    after: MonitorId,
     limit: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT * FROM (SELECT id FROM monitors
             WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT $3) AS present
         UNION SELECT * FROM (SELECT DISTINCT monitor_id FROM assignments
@@ -79,9 +84,9 @@ pub async fn ids_after(
 pub async fn asked_of(
     tx: &mut Tx,
     keys: &Keys,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
-    ids: Range<Uuid>,
+    ids: Range<MonitorId>,
 ) -> Result<Vec<AssignedMonitor>, StoreError> {
     const SQL: &str = "SELECT a.monitor_id, a.revision, a.first_slot, a.anchor_ms, a.interval_ms,
             a.first_due_ms, r.open_spec, r.sealed_spec
@@ -94,7 +99,7 @@ pub async fn asked_of(
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter()
         .map(|row| {
-            let monitor_id: Uuid = row.get("monitor_id")?;
+            let monitor_id: MonitorId = row.get("monitor_id")?;
             let open: String = row.get("open_spec")?;
             let sealed: Option<Vec<u8>> = row.get("sealed_spec")?;
             Ok(AssignedMonitor {

@@ -3,16 +3,16 @@
 use crate::{StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::assignment::Refusal;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Stores whether the agent refuses these monitors and revisions, and has refused ones planned again.
 pub async fn note_refusals(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    (region_id, agent_id): (Uuid, &str),
-    changed: &BTreeMap<(Uuid, i64), bool>,
+    organisation_id: OrganisationId,
+    (region_id, agent_id): (RegionId, &str),
+    changed: &BTreeMap<(MonitorId, i64), bool>,
 ) -> Result<(), StoreError> {
     if changed.is_empty() {
         return Ok(());
@@ -40,7 +40,7 @@ pub async fn note_refusals(
 /// The agent has restarted, perhaps with another configuration.
 pub async fn doubt_refusals(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE assignments SET refusal = 'earlier'
@@ -51,8 +51,8 @@ pub async fn doubt_refusals(
 /// The refusals of these monitors.
 pub async fn refusals(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Refusal>, StoreError> {
     let sql = crate::among!(tx, "SELECT monitor_id, agent_id,
             MAX(CASE WHEN refusal = 'current' THEN revision END) AS current_revision

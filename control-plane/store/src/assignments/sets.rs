@@ -4,6 +4,8 @@
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -17,7 +19,7 @@ pub struct StoredSet {
     pub envelope: Vec<u8>,
     /// Encoded wire `AssignmentPart`s.
     pub parts: Vec<Vec<u8>>,
-    pub issued_at: i64,
+    pub issued_at: Timestamp,
 }
 
 /// A signed set without its parts.
@@ -28,16 +30,16 @@ pub struct SetHead {
     pub content_hash: Vec<u8>,
     /// Encoded wire `Envelope` with the `AssignmentSet`.
     pub envelope: Vec<u8>,
-    pub issued_at: i64,
+    pub issued_at: Timestamp,
     /// The lowest monitor id of each part; `None` if the parts are not ranges of ids.
-    pub first_monitors: Option<Vec<Uuid>>,
+    pub first_monitors: Option<Vec<MonitorId>>,
 }
 
 /// The agent's newest set, if it is newer than `held`. 0 means that the agent has none.
 pub async fn newest_set(
     tx: &mut Tx,
     keys: &Keys,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     held: i64,
 ) -> Result<Option<StoredSet>, StoreError> {
@@ -84,7 +86,7 @@ pub async fn set_versions(
 pub async fn put_set(
     tx: &mut Tx,
     keys: &Keys,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     set: &StoredSet,
 ) -> Result<bool, StoreError> {
@@ -104,7 +106,7 @@ pub async fn put_set(
 pub async fn change_set(
     tx: &mut Tx,
     keys: &Keys,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     head: &SetHead,
     changed: &BTreeMap<usize, Vec<u8>>,
@@ -116,7 +118,7 @@ pub async fn change_set(
 async fn put(
     tx: &mut Tx,
     keys: &Keys,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     head: &SetHead,
     parts: usize,
@@ -164,19 +166,19 @@ fn number(part: usize) -> i64 {
     i64::try_from(part).unwrap_or(i64::MAX)
 }
 
-fn ids_bytes(ids: &[Uuid]) -> Vec<u8> {
-    ids.iter().flat_map(|id| id.into_bytes()).collect()
+fn ids_bytes(ids: &[MonitorId]) -> Vec<u8> {
+    ids.iter().flat_map(|id| *id.as_bytes()).collect()
 }
 
 /// The encryption binds a part to its agent and number.
-pub fn sealed_part_place(organisation_id: Uuid, agent_id: &str, part: i64) -> String {
+pub fn sealed_part_place(organisation_id: OrganisationId, agent_id: &str, part: i64) -> String {
     format!("set/{organisation_id}/{agent_id}/{part}")
 }
 
 /// The agent's newest set without its parts.
 pub async fn set_head(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
 ) -> Result<Option<SetHead>, StoreError> {
     const SQL: &str = "SELECT version, content_hash, envelope, issued_at, first_monitors
@@ -184,8 +186,16 @@ pub async fn set_head(
     let row = tx.fetch_optional(SQL, params![organisation_id, agent_id]).await?;
     row.map(|row| {
         let firsts: Option<Vec<u8>> = row.get("first_monitors")?;
-        let ids =
-            |bytes: Vec<u8>| bytes.as_chunks().0.iter().copied().map(Uuid::from_bytes).collect();
+        let ids = |bytes: Vec<u8>| {
+            bytes
+                .as_chunks()
+                .0
+                .iter()
+                .copied()
+                .map(Uuid::from_bytes)
+                .map(MonitorId::from_uuid)
+                .collect()
+        };
         Ok(from_row!(row => SetHead {
             get: version, content_hash, envelope, issued_at;
             .. first_monitors: firsts.map(ids),
@@ -199,7 +209,7 @@ pub async fn set_head(
 /// Returns whether that was new.
 pub async fn doubt_set(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     held: i64,
 ) -> Result<bool, StoreError> {
@@ -215,9 +225,9 @@ pub async fn doubt_set(
 /// because the clock was set back, or they have none.
 pub async fn due_for_renewal(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    issued_before: i64,
-    now: i64,
+    organisation_id: OrganisationId,
+    issued_before: Timestamp,
+    now: Timestamp,
 ) -> Result<Vec<String>, StoreError> {
     const SQL: &str = "SELECT a.id FROM agents a LEFT JOIN assignment_sets s
             ON s.organisation_id = a.organisation_id AND s.agent_id = a.id

@@ -3,13 +3,13 @@
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Fingerprints;
-use uuid::Uuid;
+use hyperverge_control_core::ids::OrganisationId;
 
 /// Stores that the agent's set names the assignment keys `active`, and that its signer was chosen
 /// among `trusted`.
 pub async fn note_signed(
     tx: &mut Tx,
-    (organisation_id, agent_id): (Uuid, &str),
+    (organisation_id, agent_id): (OrganisationId, &str),
     active: &Fingerprints,
     trusted: &Fingerprints,
 ) -> Result<(), StoreError> {
@@ -22,7 +22,7 @@ pub async fn note_signed(
 /// Agents whose sets were signed when the installation or the agent had other keys.
 pub async fn signed_for_other_keys(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     active: &Fingerprints,
 ) -> Result<Vec<String>, StoreError> {
     const SQL: &str = "SELECT a.id FROM agents a JOIN assignment_sets s

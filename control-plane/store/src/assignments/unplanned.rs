@@ -5,13 +5,14 @@
 
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
-use uuid::Uuid;
 
 /// A monitor to plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Unplanned {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     /// The newest revision, or the last one of a deleted monitor.
     pub revision: i64,
 }
@@ -19,8 +20,8 @@ pub struct Unplanned {
 /// Adds monitors to the list, each with its newest revision.
 pub async fn add_unplanned(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitors: &[(Uuid, i64)],
+    organisation_id: OrganisationId,
+    monitors: &[(MonitorId, i64)],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [id uuid, revision bigint],
         "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
@@ -33,7 +34,7 @@ pub async fn add_unplanned(
 /// Up to `limit` monitors of the list, by id.
 pub async fn unplanned(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     limit: i64,
 ) -> Result<Vec<Unplanned>, StoreError> {
     const SQL: &str = "SELECT monitor_id, revision FROM unplanned_monitors
@@ -49,7 +50,7 @@ pub async fn unplanned(
 /// lose their secrets, because the plan assigns them to nobody.
 pub async fn remove_unplanned(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     planned: &[Unplanned],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
@@ -78,9 +79,9 @@ pub async fn remove_unplanned(
 /// Whether a monitor has changed after `since`, and one of its agents may not have the change yet.
 pub async fn is_on_its_way(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    since: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT m.id FROM monitors m
         WHERE m.organisation_id = $1 AND m.id = $2 AND m.enabled AND m.updated_at > $3

@@ -2,15 +2,15 @@
 
 use crate::users::User;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Caller;
-use uuid::Uuid;
 
 /// A person, a program, the sign-in provider, or a command on the host.
 #[derive(Debug, Clone)]
 pub struct Author {
-    pub(super) organisation: Uuid,
+    pub(super) organisation: OrganisationId,
     /// Nil for an author without an account.
-    pub(super) id: Uuid,
+    pub(super) id: UserId,
     /// `None`: the present name of `id`.
     pub(super) name: Option<String>,
     pub(super) network: Option<Network>,
@@ -23,24 +23,24 @@ impl Author {
     }
 
     /// A person who tries to sign in, and may have no account.
-    pub fn visitor(organisation: Uuid, name: String, network: Network) -> Self {
-        Self { organisation, id: Uuid::nil(), name: Some(name), network: Some(network) }
+    pub fn visitor(organisation: OrganisationId, name: String, network: Network) -> Self {
+        Self { organisation, id: UserId::nil(), name: Some(name), network: Some(network) }
     }
 
-    pub fn provider(organisation: Uuid) -> Self {
+    pub fn provider(organisation: OrganisationId) -> Self {
         Self::system(organisation, "sign-in provider")
     }
 
-    pub fn secret_manager(organisation: Uuid) -> Self {
+    pub fn secret_manager(organisation: OrganisationId) -> Self {
         Self::system(organisation, "secret manager")
     }
 
-    pub fn host(organisation: Uuid) -> Self {
+    pub fn host(organisation: OrganisationId) -> Self {
         Self::system(organisation, "command on the host")
     }
 
-    fn system(organisation: Uuid, name: &str) -> Self {
-        Self { organisation, id: Uuid::nil(), name: Some(name.to_owned()), network: None }
+    fn system(organisation: OrganisationId, name: &str) -> Self {
+        Self { organisation, id: UserId::nil(), name: Some(name.to_owned()), network: None }
     }
 }
 

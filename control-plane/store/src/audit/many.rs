@@ -3,6 +3,7 @@
 use super::{Act, Author};
 use crate::{StoreError, Tx, listed_id, params, rows_text};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::AuditEntryId;
 use hyperverge_control_core::people::Caller;
 use serde_json::{Value, json};
 
@@ -24,7 +25,7 @@ pub async fn record_all(
     let first = super::insert(tx, &Author::from(caller), first).await?;
     let rows = acts.map(|act| {
         json!({
-            "id": listed_id(clock::new_id()), "action": act.action, "kind": act.kind,
+            "id": listed_id(clock::new_id::<AuditEntryId>()), "action": act.action, "kind": act.kind,
             "subject_id": act.id, "subject": act.name,
             "changes": Value::Object(act.changes.into()).to_string(),
         })

@@ -11,8 +11,9 @@ pub use people::{about_person, refused_sign_in, role_change, sign_in};
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 pub use hyperverge_control_core::audit::{Changes, Diff, Field};
+use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
 use hyperverge_control_core::people::Caller;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// What somebody did.
 #[derive(Debug)]
@@ -29,8 +30,8 @@ pub struct Act<'a> {
 /// An entry of the log.
 #[derive(Debug, Clone)]
 pub struct Entry {
-    pub id: Uuid,
-    pub at: i64,
+    pub id: AuditEntryId,
+    pub at: Timestamp,
     pub actor: String,
     pub origin: String,
     pub action: String,
@@ -47,8 +48,8 @@ pub struct Filter {
     pub kind: Option<String>,
     /// An id or a name.
     pub subject: Option<String>,
-    pub from: i64,
-    pub to: i64,
+    pub from: Timestamp,
+    pub to: Timestamp,
 }
 
 /// Records what `caller` does in this transaction.
@@ -62,7 +63,7 @@ pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), Sto
 }
 
 /// Returns the id of the entry.
-async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<Uuid, StoreError> {
+async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<AuditEntryId, StoreError> {
     // Store the present name, because people leave and tokens end.
     const SQL: &str =
         "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action,
@@ -106,9 +107,9 @@ pub async fn note(
 /// At most `limit` entries before `before`, the newest first.
 pub async fn page(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     filter: &Filter,
-    before: Uuid,
+    before: AuditEntryId,
     limit: i64,
 ) -> Result<Vec<Entry>, StoreError> {
     const SQL: &str = "SELECT id, at, actor, origin, action, kind, subject_id, subject, changes

@@ -7,10 +7,11 @@ use crate::users::User;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::TimeDelta;
 
 const SIGN_IN: &str = "sign-in";
 const REFUSED: &str = "was refused";
-const HOUR_MS: i64 = 3_600_000;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// Records what `author` does with the account of `user`.
 pub async fn about_person(

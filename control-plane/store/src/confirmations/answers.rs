@@ -3,9 +3,10 @@
 use super::Outcome;
 use crate::params;
 use crate::{StoreError, Tx};
+use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
 use hyperverge_control_core::results::ConfirmationOrder;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// What one region answered so far.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -18,11 +19,11 @@ pub struct Answer {
 /// Those of these rounds that asked this agent for this region.
 pub async fn ordered(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
+    organisation_id: OrganisationId,
+    region_id: RegionId,
     agent_id: &str,
-    confirmation_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, ConfirmationOrder>, StoreError> {
+    confirmation_ids: Vec<ConfirmationId>,
+) -> Result<BTreeMap<ConfirmationId, ConfirmationOrder>, StoreError> {
     let sql = crate::among!(tx, "SELECT b.id, b.monitor_id, b.revision, b.failures, b.asked_at
         FROM burst_orders o JOIN bursts b
             ON b.organisation_id = o.organisation_id AND b.id = o.burst_id
@@ -47,23 +48,23 @@ pub async fn ordered(
 /// it closed.
 pub async fn answer(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    answers: &BTreeMap<Uuid, BTreeMap<Uuid, Answer>>,
-    now: i64,
+    organisation_id: OrganisationId,
+    answers: &BTreeMap<ConfirmationId, BTreeMap<RegionId, Answer>>,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     const ANSWER: &str = "UPDATE burst_orders
         SET failures = failures + $4, sent_at = COALESCE(sent_at, $7),
             successes = CASE WHEN $5 THEN 1 ELSE successes END,
             answered_at = CASE WHEN answered_at IS NULL AND ($5 OR failures + $4 >= $6) THEN $7 ELSE answered_at END
         WHERE organisation_id = $1 AND burst_id = $2 AND region_id = $3";
-    let ids: Vec<Uuid> = answers.keys().copied().collect();
+    let ids: Vec<ConfirmationId> = answers.keys().copied().collect();
     let plain = crate::among!(tx, "SELECT id, failures FROM bursts
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let locking = crate::among!(tx, "SELECT id, failures FROM bursts
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
     let sql = tx.for_update(plain, locking);
     for row in tx.fetch_all(sql, params![organisation_id, ids.clone()]).await? {
-        let (id, asked): (Uuid, i64) = (row.get("id")?, row.get("failures")?);
+        let (id, asked): (ConfirmationId, i64) = (row.get("id")?, row.get("failures")?);
         for (region_id, answer) in answers.get(&id).into_iter().flatten() {
             let Answer { failures, succeeded } = *answer;
             let values = params![organisation_id, id, *region_id, failures, succeeded, asked, now];
@@ -80,14 +81,14 @@ pub async fn answer(
 }
 
 /// Whether [`expire`] has anything to do.
-pub async fn any_expired(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+pub async fn any_expired(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 LIMIT 1";
     Ok(tx.fetch_optional(SQL, params![now]).await?.is_some())
 }
 
 /// Closes expired rounds of every organisation. Returns how many.
-pub async fn expire(tx: &mut Tx, now: i64, limit: i64) -> Result<u64, StoreError> {
+pub async fn expire(tx: &mut Tx, now: Timestamp, limit: i64) -> Result<u64, StoreError> {
     const PLAIN: &str = "SELECT organisation_id, id FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 ORDER BY organisation_id, id LIMIT $2";
     // Skip a round that another transaction is answering. That one closes it.
@@ -99,7 +100,8 @@ pub async fn expire(tx: &mut Tx, now: i64, limit: i64) -> Result<u64, StoreError
     let sql = tx.for_update(PLAIN, LOCKING);
     let mut settled = 0;
     for row in tx.fetch_all(sql, params![now, limit]).await? {
-        let (organisation_id, id): (Uuid, Uuid) = (row.get("organisation_id")?, row.get("id")?);
+        let (organisation_id, id): (OrganisationId, ConfirmationId) =
+            (row.get("organisation_id")?, row.get("id")?);
         let values = params![organisation_id, id, now, Outcome::Expired.as_str()];
         settled += tx.execute(SETTLE, values).await?;
     }

@@ -2,21 +2,22 @@
 
 use crate::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use serde::Serialize;
-use uuid::Uuid;
 
 /// A round of confirmation checks, with the orders for each region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ConfirmationRound {
-    pub id: Uuid,
+    pub id: ConfirmationId,
     pub revision: i64,
     /// The region whose failure started the round, and the agent that saw it.
     pub region: String,
     pub agent_id: String,
     pub failures: u32,
-    pub asked_at: i64,
-    pub expires_at: i64,
-    pub settled_at: Option<i64>,
+    pub asked_at: Timestamp,
+    pub expires_at: Timestamp,
+    pub settled_at: Option<Timestamp>,
     /// `answered`, `expired` or `ended`.
     pub outcome: Option<String>,
     /// By the regions' names.
@@ -28,16 +29,16 @@ pub struct ConfirmationRound {
 pub struct Order {
     pub region: String,
     pub agent_id: String,
-    pub sent_at: Option<i64>,
+    pub sent_at: Option<Timestamp>,
     pub failures: u32,
     pub successes: u32,
-    pub answered_at: Option<i64>,
+    pub answered_at: Option<Timestamp>,
 }
 
 /// A monitor began to fail, but no confirmation checks were asked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptBack {
-    pub at: i64,
+    pub at: Timestamp,
     pub region: String,
     pub reason: String,
 }
@@ -54,9 +55,9 @@ pub struct Confirmation {
 /// The newest `limit` of both for a monitor in `from..=to`.
 pub async fn confirmation(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    span: (i64, i64),
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    span: (Timestamp, Timestamp),
     limit: i64,
 ) -> Result<Confirmation, StoreError> {
     let mut rounds = of_monitor(tx, organisation_id, monitor_id, span, limit + 1).await?;
@@ -72,9 +73,9 @@ pub async fn confirmation(
 
 async fn kept_back(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    (from, to): (i64, i64),
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    (from, to): (Timestamp, Timestamp),
     limit: i64,
 ) -> Result<Vec<KeptBack>, StoreError> {
     const SQL: &str = "SELECT k.kept_at, k.reason, r.name AS region FROM bursts_kept_back k
@@ -97,9 +98,9 @@ async fn kept_back(
 /// The newest first.
 async fn of_monitor(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    (from, to): (i64, i64),
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    (from, to): (Timestamp, Timestamp),
     limit: i64,
 ) -> Result<Vec<ConfirmationRound>, StoreError> {
     const ROUNDS: &str = "SELECT b.*, r.name AS region FROM bursts b
@@ -109,12 +110,12 @@ async fn of_monitor(
     let values = params![organisation_id, monitor_id, from, to, limit];
     let rows = tx.fetch_all(ROUNDS, values).await?;
     let mut rounds = rows.iter().map(read).collect::<Result<Vec<_>, _>>()?;
-    let ids: Vec<Uuid> = rounds.iter().map(|round| round.id).collect();
+    let ids: Vec<ConfirmationId> = rounds.iter().map(|round| round.id).collect();
     let sql = crate::among!(tx, "SELECT o.*, r.name AS region FROM burst_orders o
         JOIN regions r ON r.organisation_id = o.organisation_id AND r.id = o.region_id
         WHERE o.organisation_id = $1 AND o.burst_id ", uuids "$2", " ORDER BY r.name");
     for row in tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let id: Uuid = row.get("burst_id")?;
+        let id: ConfirmationId = row.get("burst_id")?;
         if let Some(round) = rounds.iter_mut().find(|round| round.id == id) {
             round.orders.push(read_order(&row)?);
         }

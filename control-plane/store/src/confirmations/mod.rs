@@ -20,9 +20,10 @@ mod person;
 use super::{StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::confirmation::{Last, RECHECK_ORIGIN};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 pub use answers::{Answer, answer, any_expired, expire, ordered};
 pub use history::{Confirmation, ConfirmationRound, KeptBack, Order, confirmation};
@@ -58,8 +59,8 @@ impl Outcome {
 /// The limits count these.
 pub async fn recent(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    since: Timestamp,
 ) -> Result<Vec<(String, String, u32)>, StoreError> {
     const SQL: &str = "SELECT agent_id, host, COUNT(*) AS n FROM bursts
         WHERE organisation_id = $1 AND asked_at > $2 GROUP BY agent_id, host";
@@ -74,10 +75,10 @@ pub async fn recent(
 /// failure asked for count.
 pub async fn newest(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    now: i64,
-) -> Result<BTreeMap<Uuid, (i64, Last)>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    now: Timestamp,
+) -> Result<BTreeMap<MonitorId, (i64, Last)>, StoreError> {
     let sql = crate::among!(tx, "SELECT b.monitor_id, b.revision, b.asked_at, b.expires_at, b.settled_at
         FROM bursts b WHERE b.organisation_id = $1
             AND b.agent_id NOT IN ('', $3) AND b.asked_at = (SELECT MAX(n.asked_at) FROM bursts n
@@ -87,8 +88,8 @@ pub async fn newest(
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, RECHECK_ORIGIN]).await?;
     rows.iter()
         .map(|row| {
-            let waits = row.get::<Option<i64>>("settled_at")?.is_none();
-            let active = waits && row.get::<i64>("expires_at")? > now;
+            let waits = row.get::<Option<Timestamp>>("settled_at")?.is_none();
+            let active = waits && row.get::<Timestamp>("expires_at")? > now;
             let last = Last { asked_at: row.get("asked_at")?, active };
             Ok((row.get("monitor_id")?, (row.get("revision")?, last)))
         })
@@ -98,8 +99,8 @@ pub async fn newest(
 /// The agents that check these monitors and are not offline.
 pub async fn confirmation_targets(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<ConfirmationTarget>, StoreError> {
     let sql = crate::among!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id,
             g.capabilities
@@ -124,9 +125,9 @@ pub async fn confirmation_targets(
 /// here.
 pub async fn ask(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     new: &NewConfirmation,
-    regions: &[(Uuid, String)],
+    regions: &[(RegionId, String)],
 ) -> Result<(), StoreError> {
     const ROUND: &str = "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
             agent_id, host, failures, asked_at, expires_at)
@@ -158,9 +159,9 @@ pub async fn ask(
 /// Records why no checks were asked for, unless the policy or the verdict explains it.
 pub async fn record_skipped(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     skipped: &[SkippedConfirmation],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let news: Vec<&SkippedConfirmation> =
         skipped.iter().filter(|one| one.reason.is_news()).collect();
@@ -185,9 +186,9 @@ pub async fn record_skipped(
 /// time ran out.
 pub async fn end(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "UPDATE bursts SET settled_at = $3,
             outcome = CASE WHEN expires_at <= $3 THEN $4 ELSE $5 END

@@ -3,20 +3,22 @@
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
 /// An order that waits for its signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnsignedOrder {
-    pub organisation_id: Uuid,
-    pub burst_id: Uuid,
-    pub region_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub burst_id: ConfirmationId,
+    pub region_id: RegionId,
     pub agent_id: String,
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub revision: i64,
     pub failures: u32,
-    pub asked_at: i64,
-    pub expires_at: i64,
+    pub asked_at: Timestamp,
+    pub expires_at: Timestamp,
 }
 
 /// What is ordered.
@@ -40,7 +42,11 @@ pub struct OpenOrder {
 }
 
 /// Valid orders of every organisation that wait for a signature.
-pub async fn unsigned(tx: &mut Tx, now: i64, limit: i64) -> Result<Vec<UnsignedOrder>, StoreError> {
+pub async fn unsigned(
+    tx: &mut Tx,
+    now: Timestamp,
+    limit: i64,
+) -> Result<Vec<UnsignedOrder>, StoreError> {
     const SQL: &str = "SELECT o.organisation_id, o.burst_id, o.region_id, o.agent_id,
             b.monitor_id, b.revision, b.failures, b.asked_at, b.expires_at
         FROM burst_orders o JOIN bursts b
@@ -75,7 +81,7 @@ pub async fn put_envelope(
 pub async fn open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,
-    now: i64,
+    now: Timestamp,
     limit: i64,
 ) -> Result<Vec<OpenOrder>, StoreError> {
     let sql = crate::among!(tx, "SELECT o.agent_id, o.burst_id, o.envelope
@@ -101,10 +107,10 @@ pub async fn open_orders(
 /// carried out once.
 pub async fn sent(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
-    confirmation_ids: Vec<Uuid>,
-    now: i64,
+    confirmation_ids: Vec<ConfirmationId>,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let plain = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");

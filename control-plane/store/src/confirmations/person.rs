@@ -4,14 +4,15 @@
 use super::{ConfirmationTarget, NewConfirmation, ask, confirmation_targets};
 use crate::params;
 use crate::{StoreError, Tx};
+use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How many checks people of the organisation asked for after `since`.
 pub async fn asked_by_people(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    since: Timestamp,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS n FROM bursts
         WHERE organisation_id = $1 AND asked_at > $2 AND agent_id = ''";
@@ -22,10 +23,10 @@ pub async fn asked_by_people(
 /// Asks every region of a monitor, or joins its open round. The caller has locked the monitor.
 pub async fn ask_for_person(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     new: &NewConfirmation,
     capability: &str,
-) -> Result<Uuid, StoreError> {
+) -> Result<ConfirmationId, StoreError> {
     const ACTIVE: &str = "SELECT id FROM bursts WHERE organisation_id = $1 AND monitor_id = $2
             AND revision = $3 AND settled_at IS NULL AND expires_at > $4";
     let values = params![organisation_id, new.monitor_id, new.revision, new.asked_at];
@@ -36,7 +37,7 @@ pub async fn ask_for_person(
         to.revision == new.revision && to.capabilities.iter().any(|word| word == capability)
     };
     let targets = confirmation_targets(tx, organisation_id, Vec::from([new.monitor_id])).await?;
-    let regions: Vec<(Uuid, String)> =
+    let regions: Vec<(RegionId, String)> =
         targets.into_iter().filter(able).map(|to| (to.region_id, to.agent_id)).collect();
     if !regions.is_empty() {
         ask(tx, organisation_id, new, &regions).await?;
@@ -47,8 +48,8 @@ pub async fn ask_for_person(
 /// The regions that a round asks, by name, and whether each has answered.
 pub async fn answered(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    burst_id: Uuid,
+    organisation_id: OrganisationId,
+    burst_id: ConfirmationId,
 ) -> Result<BTreeMap<String, bool>, StoreError> {
     const SQL: &str = "SELECT r.name, o.failures + o.successes AS checks FROM burst_orders o
         JOIN regions r ON r.organisation_id = o.organisation_id AND r.id = o.region_id

@@ -10,18 +10,19 @@
 use super::{Delivery, attempts, collect, read};
 use crate::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
 use hyperverge_control_core::notification::limits::LANE_ROWS;
 use hyperverge_control_core::notification::{LanePlan, LaneRow, plan_lane};
-use uuid::Uuid;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// What to claim, for whom and for how long. Times are in ms.
 #[derive(Debug, Clone)]
 pub struct Claim {
-    pub organisation_id: Uuid,
-    pub channel_id: Uuid,
-    pub holder: Uuid,
-    pub now: i64,
-    pub lease_ms: i64,
+    pub organisation_id: OrganisationId,
+    pub channel_id: ChannelId,
+    pub holder: ProcessId,
+    pub now: Timestamp,
+    pub lease_ms: TimeDelta,
     pub limit: i64,
     /// Whether people read the channel. Then it may have summaries to send.
     pub is_read: bool,
@@ -40,9 +41,9 @@ pub struct Claimed {
 /// Channels with a delivery that is due, the longest waiting first.
 pub async fn due_channels(
     tx: &mut Tx,
-    now: i64,
+    now: Timestamp,
     limit: i64,
-) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+) -> Result<Vec<(OrganisationId, ChannelId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, channel_id FROM
             (SELECT c.organisation_id, c.id AS channel_id, (SELECT d.next_at FROM deliveries d
                 WHERE d.organisation_id = c.organisation_id AND d.channel_id = c.id
@@ -55,7 +56,10 @@ pub async fn due_channels(
 }
 
 /// Deleted channels that still have a delivery, because it was created at the same time.
-pub async fn deleted_channels(tx: &mut Tx, limit: i64) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+pub async fn deleted_channels(
+    tx: &mut Tx,
+    limit: i64,
+) -> Result<Vec<(OrganisationId, ChannelId)>, StoreError> {
     const SQL: &str = "SELECT DISTINCT organisation_id, channel_id FROM deliveries d
         WHERE state = 'pending' AND NOT EXISTS (SELECT 1 FROM channels c
             WHERE c.organisation_id = d.organisation_id AND c.id = d.channel_id) LIMIT $1";
@@ -66,7 +70,7 @@ async fn keys(
     tx: &mut Tx,
     sql: &'static str,
     values: Vec<Value>,
-) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+) -> Result<Vec<(OrganisationId, ChannelId)>, StoreError> {
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("channel_id")?))).collect()
 }
@@ -173,7 +177,7 @@ async fn heads(tx: &mut Tx, claim: &Claim) -> Result<Vec<(Delivery, bool)>, Stor
     Ok(found)
 }
 
-async fn lane(tx: &mut Tx, head: &Delivery, now: i64) -> Result<Vec<LaneRow>, StoreError> {
+async fn lane(tx: &mut Tx, head: &Delivery, now: Timestamp) -> Result<Vec<LaneRow>, StoreError> {
     const SQL: &str = "SELECT id, event_number, kind, state, attempts, next_at, lease_until,
             outcome_unknown, replayed_at
         FROM deliveries
@@ -190,17 +194,17 @@ async fn lane(tx: &mut Tx, head: &Delivery, now: i64) -> Result<Vec<LaneRow>, St
     rows.iter().map(|row| lane_row(row, now)).collect()
 }
 
-fn lane_row(row: &Row, now: i64) -> Result<LaneRow, StoreError> {
+fn lane_row(row: &Row, now: Timestamp) -> Result<LaneRow, StoreError> {
     Ok(from_row!(row => LaneRow {
         get: id, event_number, next_at, outcome_unknown;
         word: kind, state;
         .. attempts: attempts(row)?,
-        leased: row.get::<Option<i64>>("lease_until")?.is_some_and(|until| until > now),
-        replayed: row.get::<Option<i64>>("replayed_at")?.is_some(),
+        leased: row.get::<Option<Timestamp>>("lease_until")?.is_some_and(|until| until > now),
+        replayed: row.get::<Option<Timestamp>>("replayed_at")?.is_some(),
     }))
 }
 
-async fn supersede(tx: &mut Tx, claim: &Claim, id: Uuid) -> Result<(), StoreError> {
+async fn supersede(tx: &mut Tx, claim: &Claim, id: DeliveryId) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3,
             lease_holder = NULL, lease_until = NULL
         WHERE organisation_id = $1 AND id = $2 AND state = 'pending'";
@@ -246,7 +250,7 @@ async fn take_alone(
         uuids "$2",
         ""
     );
-    let ids: Vec<Uuid> = alone.iter().map(|(delivery, _)| delivery.id).collect();
+    let ids: Vec<DeliveryId> = alone.iter().map(|(delivery, _)| delivery.id).collect();
     let until = claim.now.saturating_add(claim.lease_ms);
     tx.execute(sql, params![claim.organisation_id, ids, claim.holder, until]).await?;
     let taken = alone.into_iter().map(|(mut delivery, is_only)| {

@@ -4,18 +4,19 @@
 use super::{Delivery, read};
 use crate::params;
 use crate::{StoreError, Tx};
-use uuid::Uuid;
+use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 
 /// A page of dead letters, the oldest first, after the id `after`.
 pub async fn dead_letters(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    after: Option<Uuid>,
+    organisation_id: OrganisationId,
+    after: Option<DeliveryId>,
     limit: i64,
 ) -> Result<Vec<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries
         WHERE organisation_id = $1 AND state = 'dead' AND id > $2 ORDER BY id LIMIT $3";
-    let after = after.unwrap_or(Uuid::nil());
+    let after = after.unwrap_or(DeliveryId::nil());
     let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
     rows.iter().map(read).collect()
 }
@@ -23,8 +24,8 @@ pub async fn dead_letters(
 /// The dead letter with this id.
 pub async fn dead_letter(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: DeliveryId,
 ) -> Result<Option<Delivery>, StoreError> {
     const SQL: &str =
         "SELECT * FROM deliveries WHERE organisation_id = $1 AND id = $2 AND state = 'dead'";
@@ -36,9 +37,9 @@ pub async fn dead_letter(
 /// earlier attempt may have arrived.
 pub async fn replay(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    id: DeliveryId,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = $3,
             replayed_at = $3, settled_at = NULL
@@ -50,10 +51,10 @@ pub async fn replay(
 /// it is `None`. Returns how many. A disabled channel keeps its dead letters.
 pub async fn replay_all(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    channel_id: Option<Uuid>,
-    dead_at: std::ops::Range<i64>,
-    now: i64,
+    organisation_id: OrganisationId,
+    channel_id: Option<ChannelId>,
+    dead_at: std::ops::Range<Timestamp>,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = $5,
             replayed_at = $5, settled_at = NULL
@@ -87,9 +88,9 @@ pub async fn revive(tx: &mut Tx) -> Result<u64, StoreError> {
 /// Discards a dead letter. Returns whether it was one.
 pub async fn discard(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    id: DeliveryId,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'discarded', settled_at = $3
         WHERE organisation_id = $1 AND id = $2 AND state = 'dead'";
@@ -100,10 +101,10 @@ pub async fn discard(
 /// being sent now.
 pub async fn bury_channel(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    channel_id: Uuid,
+    organisation_id: OrganisationId,
+    channel_id: ChannelId,
     why: &str,
-    now: i64,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'dead', settled_at = $4, last_error = $3,
             lease_holder = NULL, lease_until = NULL
@@ -115,9 +116,9 @@ pub async fn bury_channel(
 /// Discards all pending deliveries and dead letters of a channel that is being deleted.
 pub async fn discard_channel(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    channel_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    channel_id: ChannelId,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'discarded', settled_at = $3,
             last_error = 'the channel was deleted', lease_holder = NULL, lease_until = NULL

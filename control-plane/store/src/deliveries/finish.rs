@@ -4,17 +4,18 @@
 use super::Claimed;
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::ids::{DeliveryId, ProcessId};
 use hyperverge_control_core::notification::{AfterAttempt, Next};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Stores accepted deliveries. Returns the ids of those whose lease still held.
 pub async fn finish_delivered(
     tx: &mut Tx,
     claimed: &[&Claimed],
-    now: i64,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    now: Timestamp,
+) -> Result<BTreeSet<DeliveryId>, StoreError> {
     if claimed.is_empty() {
         return Ok(BTreeSet::new());
     }
@@ -40,7 +41,7 @@ pub async fn finish(
     tx: &mut Tx,
     claimed: &Claimed,
     after: &AfterAttempt,
-    now: i64,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = $4, next_at = $5, settled_at = $6,
             outcome_unknown = $7, last_error = $8, lease_holder = NULL, lease_until = NULL
@@ -65,7 +66,7 @@ pub async fn finish(
 }
 
 /// Extends the lease of a delivery. Returns false if another process has it.
-pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: i64) -> Result<bool, StoreError> {
+pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $4
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
     let delivery = &claimed.delivery;
@@ -76,8 +77,8 @@ pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: i64) -> Result<bool, S
 /// Lets the leases that end within `span` last until its end: those of `holder`, or all.
 pub async fn extend_leases(
     tx: &mut Tx,
-    span: std::ops::Range<i64>,
-    holder: Option<Uuid>,
+    span: std::ops::Range<Timestamp>,
+    holder: Option<ProcessId>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $2
         WHERE state = 'pending' AND lease_until > $1 AND lease_until < $2 AND ($3 OR lease_holder = $4)";

@@ -17,9 +17,10 @@ pub use finish::{extend_leases, finish, finish_delivered, release, renew};
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{ChannelId, DeliveryId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{DeliveryState, Notice, Standing};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
-use uuid::Uuid;
 
 /// How many deliveries one statement adds. PostgreSQL accepts 256 MB of JSON.
 const TOGETHER: usize = 500;
@@ -30,42 +31,42 @@ const REVIVALS: i64 = 3;
 /// A delivery to add.
 #[derive(Debug, Clone)]
 pub struct NewDelivery<'a> {
-    pub organisation_id: Uuid,
+    pub organisation_id: OrganisationId,
     /// Also the `webhook-id` and part of the `Message-ID`.
-    pub id: Uuid,
-    pub channel_id: Uuid,
+    pub id: DeliveryId,
+    pub channel_id: ChannelId,
     /// One of `ChannelConfig::recipients`.
     pub recipient: &'a str,
     pub notice: &'a Notice,
-    pub now: i64,
+    pub now: Timestamp,
 }
 
 /// A stored delivery.
 #[derive(Debug, Clone)]
 pub struct Delivery {
-    pub organisation_id: Uuid,
-    pub id: Uuid,
-    pub channel_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub id: DeliveryId,
+    pub channel_id: ChannelId,
     pub recipient: String,
     pub notice: Notice,
     pub state: DeliveryState,
     /// Attempts that were started.
     pub attempts: u32,
-    pub next_at: i64,
+    pub next_at: Timestamp,
     /// Raised by each claim.
     pub fence: i64,
     pub outcome_unknown: bool,
     pub last_error: Option<String>,
-    pub created_at: i64,
-    pub settled_at: Option<i64>,
-    pub replayed_at: Option<i64>,
+    pub created_at: Timestamp,
+    pub settled_at: Option<Timestamp>,
+    pub replayed_at: Option<Timestamp>,
     /// Version 0.3.0 or an older one made it.
     pub is_old: bool,
 }
 
 impl Delivery {
     /// Whether its receiver had accepted it by `at`, alone or in a summary.
-    pub fn was_accepted_by(&self, at: i64) -> bool {
+    pub fn was_accepted_by(&self, at: Timestamp) -> bool {
         let is_in_summary = self.state == DeliveryState::Superseded && self.outcome_unknown;
         (self.state == DeliveryState::Delivered || is_in_summary)
             && self.settled_at.is_none_or(|when| when <= at)
@@ -112,8 +113,8 @@ pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, Sto
 /// The delivery with this id.
 pub async fn get(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: DeliveryId,
 ) -> Result<Option<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries WHERE organisation_id = $1 AND id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
@@ -123,18 +124,18 @@ pub async fn get(
 /// Which deliveries a list contains.
 #[derive(Debug, Clone, Default)]
 pub struct DeliveryFilter {
-    pub channel: Option<Uuid>,
+    pub channel: Option<ChannelId>,
     pub state: Option<DeliveryState>,
     /// Created at this time or later.
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
 }
 
 /// A page of deliveries, the newest first, before the id `before`.
 pub async fn page(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     filter: &DeliveryFilter,
-    before: Option<Uuid>,
+    before: Option<DeliveryId>,
     limit: i64,
 ) -> Result<Vec<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries
@@ -143,11 +144,11 @@ pub async fn page(
         ORDER BY id DESC LIMIT $7";
     let values = params![
         organisation_id,
-        before.unwrap_or(Uuid::max()),
-        filter.channel.unwrap_or(Uuid::nil()),
-        Uuid::nil(),
+        before.unwrap_or(DeliveryId::max()),
+        filter.channel.unwrap_or(ChannelId::nil()),
+        ChannelId::nil(),
         filter.state.map_or(String::new(), |state| state.to_string()),
-        filter.since.unwrap_or(0),
+        filter.since.unwrap_or(Timestamp::UNIX_EPOCH),
         limit
     ];
     tx.fetch_all(SQL, values).await?.iter().map(read).collect()
@@ -159,8 +160,8 @@ pub const OF_INCIDENT: i64 = 500;
 /// The deliveries in an incident's timeline, in the order of their events.
 pub async fn of_incident(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
 ) -> Result<Vec<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number, id LIMIT $3";
@@ -220,7 +221,7 @@ pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standin
 #[derive(Debug, Clone)]
 pub struct Opening {
     /// Of the first delivery, which later mails answer.
-    pub id: Uuid,
+    pub id: DeliveryId,
     /// See [`Delivery::is_old`].
     pub is_old: bool,
     /// The newest.
@@ -285,9 +286,9 @@ pub async fn keep_reference(
 /// end is still on its way has none: a repetition that arrives after the end would fire again.
 pub async fn references(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    channel_id: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    channel_id: ChannelId,
+    since: Timestamp,
 ) -> Result<Vec<serde_json::Value>, StoreError> {
     const SQL: &str = "SELECT d.reference FROM deliveries d
         JOIN incidents i ON i.organisation_id = d.organisation_id AND i.id = d.incident_id
@@ -306,8 +307,8 @@ pub async fn references(
 /// The last error of the channel's receiver.
 pub async fn last_error(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    channel_id: Uuid,
+    organisation_id: OrganisationId,
+    channel_id: ChannelId,
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str = "SELECT last_error FROM deliveries
         WHERE organisation_id = $1 AND channel_id = $2 AND last_error IS NOT NULL
@@ -319,9 +320,9 @@ pub async fn last_error(
 /// When the channel's receiver last accepted a notification.
 pub async fn last_accepted_at(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    channel_id: Uuid,
-) -> Result<Option<i64>, StoreError> {
+    organisation_id: OrganisationId,
+    channel_id: ChannelId,
+) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT MAX(settled_at) AS at FROM deliveries
         WHERE organisation_id = $1 AND channel_id = $2 AND state = 'delivered'";
     let row = tx.fetch_optional(SQL, params![organisation_id, channel_id]).await?;

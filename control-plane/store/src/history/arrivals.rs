@@ -6,24 +6,25 @@ use crate::series::{self, Series};
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
 use hyperverge_control_core::history::{Arrival, Through};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::series::StoredCheck;
-use hyperverge_protocol::failure::FailureDetails;
+use hyperverge_control_core::time::{Timestamp, TimestampMicros};
+use hyperverge_protocol::failure::{FailureDetails};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, MissedReason};
 use std::ops::RangeInclusive;
-use uuid::Uuid;
 
 /// The earliest time of a dated row, µs. Undated rows count from the boot of their host, so their
 /// times are lower.
-pub const DATED_FROM_US: i64 = 1_000_000_000_000_000;
+pub const DATED_FROM_US: TimestampMicros = TimestampMicros::from_micros(1_000_000_000_000_000);
 
 /// Which results to read: the monitor, due from `from` (ms), and arrived by `until` (ms).
 #[derive(Debug, Clone, Copy)]
 pub struct Span {
-    pub organisation_id: Uuid,
-    pub monitor_id: Uuid,
-    pub from: i64,
-    pub until: i64,
+    pub organisation_id: OrganisationId,
+    pub monitor_id: MonitorId,
+    pub from: Timestamp,
+    pub until: Timestamp,
 }
 
 /// How many results `span` has.
@@ -80,8 +81,8 @@ pub async fn missed(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Arrival>, 
     ranges.collect()
 }
 
-pub(super) fn micros(span: Span) -> RangeInclusive<i64> {
-    span.from.saturating_mul(1_000)..=span.until.saturating_mul(1_000)
+pub(super) fn micros(span: Span) -> RangeInclusive<TimestampMicros> {
+    span.from.to_micros()..=span.until.to_micros()
 }
 
 pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Arrival {
@@ -98,7 +99,7 @@ pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Ar
         step: SlotReport::Check(CheckReport {
             slot: row.slot,
             confirmation: (index > 0).then_some(ConfirmationMark { id: row.burst_id, index }),
-            started_at: row.started_us.div_euclid(1_000),
+            started_at: row.started_us.floor_millis(),
             outcome: outcome(row.outcome),
             reason: row.reason,
             message: row.message.filter(|_| messages),

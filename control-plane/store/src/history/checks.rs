@@ -5,6 +5,7 @@ use super::arrivals::{DATED_FROM_US, micros};
 use crate::results::{self, Direction};
 use crate::{StoreError, Tx, series};
 use hyperverge_control_core::series::StoredCheck;
+use hyperverge_control_core::time::{Timestamp, TimestampMicros};
 
 /// How many more checks are read, because some may have arrived after the span.
 const ARRIVED_LATER: usize = 200;
@@ -18,14 +19,14 @@ pub struct Check {
     pub slot: i64,
     /// Above 0 for confirmation checks.
     pub burst_index: i64,
-    pub due_us: i64,
-    pub started_us: i64,
-    pub ended_us: i64,
+    pub due_us: TimestampMicros,
+    pub started_us: TimestampMicros,
+    pub ended_us: TimestampMicros,
     /// Wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
     pub message: Option<String>,
-    pub received_at: i64,
+    pub received_at: Timestamp,
 }
 
 /// The checks of `span` from the region, the newest first, at most `most`.

@@ -6,10 +6,11 @@ use crate::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::backtest::{Outage, Page};
 use hyperverge_control_core::correlation::{FAILURE_RATE, RegionState, Verdict};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Input;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// How many decisions are read from one timeline, the newest ones.
 const EVENTS: i64 = 200;
@@ -43,12 +44,12 @@ pub struct StoredIntent {
     /// degraded or has too little data.
     pub quiet: bool,
     /// It moves while the notification is suppressed.
-    pub due_at: i64,
+    pub due_at: Timestamp,
     /// Why it was last suppressed, as text.
     pub suppression_reason: Option<String>,
-    pub created_at: i64,
+    pub created_at: Timestamp,
     /// `None` while it waits.
-    pub settled_at: Option<i64>,
+    pub settled_at: Option<Timestamp>,
     /// How it ended, as text.
     pub outcome: Option<String>,
 }
@@ -56,8 +57,8 @@ pub struct StoredIntent {
 /// The incident's notifications, settled or not, in the order of their events.
 pub async fn intents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
 ) -> Result<Vec<StoredIntent>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number LIMIT $3";
@@ -75,10 +76,10 @@ pub async fn intents(
 /// The incident of the monitor that was open at `at`, if there was one.
 pub async fn incident_at(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    at: i64,
-) -> Result<Option<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    at: Timestamp,
+) -> Result<Option<IncidentId>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
             AND track <> 'certificate'
@@ -90,8 +91,8 @@ pub async fn incident_at(
 
 async fn outage(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: IncidentId,
     span: Span,
 ) -> Result<Option<Outage>, StoreError> {
     let Some(incident) = incidents::get(tx, organisation_id, id).await? else { return Ok(None) };
@@ -117,7 +118,7 @@ async fn outage(
         }
         let Some(input) = input(event) else { continue };
         let first = input.evaluation.first_failing();
-        outage.first_failed_at = first.unwrap_or(i64::MAX).min(outage.first_failed_at);
+        outage.first_failed_at = first.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
         failing.extend(failing_regions(&input));
     }
     outage.regions = failing.into_iter().collect();

@@ -7,11 +7,12 @@
 use crate::deliveries::{self, Delivery};
 use crate::params;
 use crate::{Row, StoreError, Tx};
+use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use hyperverge_control_core::paging::Plan;
+use hyperverge_control_core::time::Timestamp;
 use serde::Deserialize;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// How many events about groups and notifications are read from one timeline, the newest ones.
 const EVENTS: i64 = 100;
@@ -21,10 +22,10 @@ const QUIET: i64 = 500;
 /// How an incident joined a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Joined {
-    pub group: Uuid,
+    pub group: GroupId,
     /// The incident whose notifications are the group's.
-    pub lead: Uuid,
-    pub at: i64,
+    pub lead: IncidentId,
+    pub at: Timestamp,
     /// It is only listed, and its own notification is suppressed.
     pub suppressed: bool,
     /// Something was decided about its own notification since then.
@@ -40,16 +41,16 @@ struct Evidence {
 
 #[derive(Deserialize)]
 struct Group {
-    id: Uuid,
-    lead: Uuid,
+    id: GroupId,
+    lead: IncidentId,
 }
 
 /// The groups that the incident joined by `until`, in order.
 pub async fn joins(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
-    until: i64,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
+    until: Timestamp,
 ) -> Result<Vec<Joined>, StoreError> {
     const SQL: &str = "SELECT at, kind, CASE WHEN kind = 'grouped' THEN evidence END AS evidence
         FROM incident_events WHERE organisation_id = $1 AND incident_id = $2 AND at <= $3
@@ -70,7 +71,7 @@ pub async fn joins(
 impl Joined {
     /// How an event says that the incident joined a group, if it does. `own` is when its own
     /// notification was last decided about.
-    fn by(row: &Row, own: Option<i64>) -> Result<Option<Self>, StoreError> {
+    fn by(row: &Row, own: Option<Timestamp>) -> Result<Option<Self>, StoreError> {
         let Some(text) = row.get::<Option<String>>("evidence")? else { return Ok(None) };
         // The evidence belongs to the lead, or another version wrote it.
         let Ok(Evidence { group, plan }) = serde_json::from_str(&text) else { return Ok(None) };
@@ -93,7 +94,7 @@ impl Joined {
 
     /// When a notification of the lead informed people about the incident, which was resolved at
     /// `resolved_at`; `None` if it did not.
-    pub fn heard(&self, delivery: &Delivery, resolved_at: Option<i64>) -> Option<i64> {
+    pub fn heard(&self, delivery: &Delivery, resolved_at: Option<Timestamp>) -> Option<Timestamp> {
         if tells_the_beginning(&delivery.notice) {
             // The group's earlier notifications did not name it.
             return Some(delivery.created_at).filter(|at| *at >= self.at);
@@ -112,9 +113,9 @@ pub fn tells_the_beginning(notice: &Notice) -> bool {
 pub struct IncidentDelivery {
     pub delivery: Delivery,
     /// When it was created.
-    pub at: i64,
+    pub at: Timestamp,
     /// The lead of the group, if the notification was the group's.
-    pub through: Option<Uuid>,
+    pub through: Option<IncidentId>,
     /// Low priority: the monitor was not down by its quorum.
     pub quiet: bool,
 }
@@ -123,10 +124,10 @@ pub struct IncidentDelivery {
 /// group it joined by `until`.
 pub async fn incident_deliveries(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
-    resolved_at: Option<i64>,
-    until: i64,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
+    resolved_at: Option<Timestamp>,
+    until: Timestamp,
 ) -> Result<Vec<IncidentDelivery>, StoreError> {
     let quiet = quiet_events(tx, organisation_id, incident_id).await?;
     let own = deliveries::of_incident(tx, organisation_id, incident_id).await?;
@@ -158,8 +159,8 @@ fn is_quiet(delivery: &Delivery, quiet_events: &BTreeSet<i64>) -> bool {
 /// The events of an incident that are notified with low priority.
 async fn quiet_events(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
 ) -> Result<BTreeSet<i64>, StoreError> {
     const SQL: &str = "SELECT event_number FROM page_intents
         WHERE organisation_id = $1 AND incident_id = $2 AND quiet ORDER BY event_number LIMIT $3";
@@ -170,8 +171,8 @@ async fn quiet_events(
 /// The name of an incident's subject.
 pub async fn subject_name(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str = "SELECT subject_name FROM incidents WHERE organisation_id = $1 AND id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, incident_id]).await?;

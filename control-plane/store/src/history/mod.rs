@@ -14,7 +14,8 @@ mod surroundings;
 use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::history::{DistrustPeriod, Mark, Place};
-use uuid::Uuid;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::Timestamp;
 
 pub use arrivals::DATED_FROM_US;
 pub(crate) use arrivals::arrival;
@@ -35,10 +36,10 @@ const DISTRUST_PERIODS: i64 = 1_000;
 /// When these agents were distrusted, at any time from `from` to `until`.
 pub async fn distrust_periods(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_ids: Vec<String>,
-    from: i64,
-    until: i64,
+    from: Timestamp,
+    until: Timestamp,
 ) -> Result<Vec<DistrustPeriod>, StoreError> {
     let sql = crate::among!(tx, "SELECT agent_id, lost_at, regained_at FROM discredits
         WHERE organisation_id = $1 AND lost_at <= $3
@@ -62,10 +63,10 @@ pub async fn distrust_periods(
 /// `from`.
 pub async fn marks(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_ids: Vec<String>,
-    from: i64,
-    until: i64,
+    from: Timestamp,
+    until: Timestamp,
 ) -> Result<Vec<Mark>, StoreError> {
     let sql = crate::among!(tx, "SELECT agent_id, MAX(received_at) AS received_at,
             MAX(complete_through) AS through
@@ -85,7 +86,10 @@ pub async fn marks(
 }
 
 /// Every region that the organisation has or had, by name.
-pub async fn places(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Place>, StoreError> {
+pub async fn places(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<Place>, StoreError> {
     const SQL: &str = "SELECT * FROM regions WHERE organisation_id = $1 ORDER BY name";
     let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
     rows.iter()

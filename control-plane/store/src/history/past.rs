@@ -7,22 +7,23 @@ use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{CheckReport, SlotReport, Thresholds};
 use hyperverge_control_core::failure_rate::CHECKS;
 use hyperverge_control_core::history::History;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// How much earlier to start reading than the specification requires, ms.
-const RUN_UP_MS: i64 = 600_000;
+const RUN_UP_MS: TimeDelta = TimeDelta::from_mins(10);
 /// The earliest start of reading, ms before the time.
-const RUN_UP_MAX_MS: i64 = 2 * 86_400_000;
+const RUN_UP_MAX_MS: TimeDelta = TimeDelta::from_days(2);
 
 /// How far back to search for an agent's last complete batch, ms.
-const MARKS_MS: i64 = 3_600_000;
+const MARKS_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// How long before a time results still influence the state at that time, ms. This depends on the
 /// specification's thresholds.
-pub fn run_up(spec: &MonitorSpec) -> i64 {
+pub fn run_up(spec: &MonitorSpec) -> TimeDelta {
     let thresholds = Thresholds::of(spec);
-    let interval = i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX);
+    let interval = TimeDelta::from_std(spec.interval.0);
     let streaks = i64::from(thresholds.fail_after) + i64::from(thresholds.recover_after);
     // A failure rate depends on the checks that a region remembers.
     let streaks = streaks + spec.policy.failure_rate.0.map_or(0, |_| i64::from(CHECKS));
@@ -67,13 +68,13 @@ pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Rea
 /// read.
 pub async fn moment(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    at: i64,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    at: Timestamp,
     depth: Depth,
 ) -> Result<(Span, History, Read), StoreError> {
     let known = revisions(tx, organisation_id, monitor_id, at).await?;
-    let run_up = known.last().map_or(0, |revision| run_up(&revision.spec));
+    let run_up = known.last().map_or(TimeDelta::ZERO, |revision| run_up(&revision.spec));
     let from = at.saturating_sub(run_up);
     let span = Span { organisation_id, monitor_id, from, until: at };
     let (mut history, found) = read(tx, span, depth).await?;

@@ -3,9 +3,10 @@
 use crate::params;
 use crate::{StoreError, Tx, regions, specs};
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_logging::warn;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How many specifications of one monitor are read, the newest ones.
 const REVISIONS: i64 = 1_000;
@@ -14,9 +15,9 @@ const REVISIONS: i64 = 1_000;
 /// read is left out. They name regions by their present names.
 pub async fn revisions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    until: i64,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    until: Timestamp,
 ) -> Result<Vec<Revision>, StoreError> {
     let mut found = revisions_of(tx, organisation_id, vec![monitor_id], until).await?;
     Ok(found.remove(&monitor_id).unwrap_or_default())
@@ -25,18 +26,18 @@ pub async fn revisions(
 /// Like [`revisions()`], for several monitors.
 pub async fn revisions_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    until: i64,
-) -> Result<BTreeMap<Uuid, Vec<Revision>>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    until: Timestamp,
+) -> Result<BTreeMap<MonitorId, Vec<Revision>>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM (SELECT monitor_id, revision, open_spec, created_at, deleted,
             ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
         FROM monitor_revisions WHERE organisation_id = $1 AND +created_at <= $3 AND monitor_id ", uuids "$2",
         ") r WHERE place <= $4 ORDER BY revision");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, until, REVISIONS]).await?;
-    let mut found: BTreeMap<Uuid, Vec<Revision>> = BTreeMap::new();
+    let mut found: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
     for row in &rows {
-        let (monitor_id, number): (Uuid, i64) = (row.get("monitor_id")?, row.get("revision")?);
+        let (monitor_id, number): (MonitorId, i64) = (row.get("monitor_id")?, row.get("revision")?);
         match specs::read(row) {
             Ok(spec) => found.entry(monitor_id).or_default().push(Revision {
                 number,

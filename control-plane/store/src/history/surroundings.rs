@@ -4,9 +4,10 @@ use super::{Span, distrust_periods, places};
 use crate::{Row, StoreError, Tx, assignments, listed_id, rows_text, votes};
 use crate::{from_row, params};
 use hyperverge_control_core::history::{History, PastAssignment};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// How many assignments of one monitor are read, the newest ones.
 const ASSIGNMENTS: i64 = 10_000;
@@ -16,7 +17,7 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
     let Some(&Span { organisation_id, from, .. }) = spans.iter().min_by_key(|it| it.from) else {
         return Ok(Vec::new());
     };
-    let until = spans.iter().map(|span| span.until).fold(from, i64::max);
+    let until = spans.iter().map(|span| span.until).fold(from, Timestamp::max);
     let mut assignments = assignments(tx, organisation_id, spans).await?;
     let agents = agents_of(assignments.values().flatten());
     let distrust = distrust_periods(tx, organisation_id, agents, from, until).await?;
@@ -26,7 +27,7 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
     let revocations = votes::revocations(tx, organisation_id, from).await?;
     let history = |span: &Span| {
         let assignments = assignments.remove(&span.monitor_id).unwrap_or_default();
-        let (agents, lasts) = (agents_of(&assignments), |until: i64| until >= span.from);
+        let (agents, lasts) = (agents_of(&assignments), |until: Timestamp| until >= span.from);
         let distrust = distrust.iter().filter(|it| {
             agents.contains(&it.agent_id) && it.from <= span.until && it.until.is_none_or(lasts)
         });
@@ -49,9 +50,9 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
 /// The agents that were assigned at any time of each span, in order.
 async fn assignments(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     spans: &[Span],
-) -> Result<BTreeMap<Uuid, Vec<PastAssignment>>, StoreError> {
+) -> Result<BTreeMap<MonitorId, Vec<PastAssignment>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT a.*, ROW_NUMBER() OVER (
                 PARTITION BY l.monitor_id ORDER BY assigned_at DESC, first_slot DESC) AS place
@@ -91,8 +92,8 @@ pub(crate) fn listed_spans(spans: &[Span]) -> String {
 pub(crate) fn by_monitor<T>(
     rows: &[Row],
     read: impl Fn(&Row) -> Result<T, StoreError>,
-) -> Result<BTreeMap<Uuid, Vec<T>>, StoreError> {
-    let mut found: BTreeMap<Uuid, Vec<T>> = BTreeMap::new();
+) -> Result<BTreeMap<MonitorId, Vec<T>>, StoreError> {
+    let mut found: BTreeMap<MonitorId, Vec<T>> = BTreeMap::new();
     for row in rows {
         found.entry(row.get("monitor_id")?).or_default().push(read(row)?);
     }

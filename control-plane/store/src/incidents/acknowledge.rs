@@ -6,9 +6,10 @@ use super::{Incident, insert_event_of, read};
 use crate::alerts::marks;
 use crate::params;
 use crate::{StoreError, Tx};
+use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::paging::Mark;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// The open members of the group that the incident `$2` leads, if people were notified of them.
 macro_rules! members {
@@ -23,7 +24,7 @@ macro_rules! members {
 #[derive(Debug, Clone, Copy)]
 pub struct Acknowledger<'a> {
     /// A person, a token, or the channel whose link somebody used.
-    pub id: Uuid,
+    pub id: UserId,
     /// For the timeline.
     pub description: &'a str,
     /// The name that somebody without an account gave.
@@ -31,7 +32,11 @@ pub struct Acknowledger<'a> {
 }
 
 /// The name of a person or a token in a timeline.
-pub async fn describe(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<String, StoreError> {
+pub async fn describe(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    id: UserId,
+) -> Result<String, StoreError> {
     const SQL: &str = "SELECT COALESCE(
         (SELECT email FROM users WHERE organisation_id = $1 AND id = $2),
         (SELECT 'token ' || name FROM api_tokens WHERE organisation_id = $1 AND id = $2),
@@ -44,10 +49,10 @@ pub async fn describe(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<St
 /// acknowledged, or does not exist.
 pub async fn acknowledge(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    user_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    id: IncidentId,
+    user_id: UserId,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     let description = describe(tx, organisation_id, user_id).await?;
     let by = Acknowledger { id: user_id, description: &description, name: None };
@@ -57,10 +62,10 @@ pub async fn acknowledge(
 /// Like [`acknowledge`], for anybody. Reminders that still wait are not sent.
 pub async fn acknowledge_as(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: IncidentId,
     by: Acknowledger<'_>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const INCIDENTS: &str = concat!(
         "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3, acknowledged_by = $4,
@@ -94,10 +99,10 @@ pub async fn acknowledge_as(
 /// sends the steps and reminders that are due. Returns false if nothing was acknowledged.
 pub async fn unacknowledge(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    user_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    id: IncidentId,
+    user_id: UserId,
+    now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = concat!(
         "UPDATE incidents SET state = 'open', acknowledged_at = NULL, acknowledged_by = NULL,
@@ -107,7 +112,7 @@ pub async fn unacknowledge(
         members!(),
         ")) RETURNING id"
     );
-    let ids: Vec<Uuid> =
+    let ids: Vec<IncidentId> =
         tx.fetch_as(SQL, params![organisation_id, id], |row| row.get("id")).await?;
     let by = describe(tx, organisation_id, user_id).await?;
     let summary = format!("{by} undid the acknowledgement");
@@ -115,7 +120,11 @@ pub async fn unacknowledge(
         let event = (EventKind::Unacknowledged.as_str(), summary.as_str());
         insert_event_of(tx, organisation_id, *id, user_id, event, now).await?;
     }
-    let mark = |id: &Uuid| Mark { incident_id: *id, due_at: 0, announced_since: None };
+    let mark = |id: &IncidentId| Mark {
+        incident_id: *id,
+        due_at: Timestamp::UNIX_EPOCH,
+        announced_since: None,
+    };
     marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(mark))).await?;
     Ok(!ids.is_empty())
 }
@@ -123,8 +132,8 @@ pub async fn unacknowledge(
 /// An open member of the group that `lead` leads, if possible one that nobody has acknowledged.
 pub async fn open_member(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    lead: Uuid,
+    organisation_id: OrganisationId,
+    lead: IncidentId,
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = concat!(
         "SELECT * FROM incidents WHERE organisation_id = $1 AND ",

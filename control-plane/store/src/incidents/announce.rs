@@ -2,16 +2,17 @@
 
 use crate::params;
 use crate::{Row, StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::paging::Regrade;
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 pub async fn announce(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    announced: &BTreeMap<Uuid, Announcement>,
+    organisation_id: OrganisationId,
+    announced: &BTreeMap<IncidentId, Announcement>,
 ) -> Result<(), StoreError> {
     if announced.is_empty() {
         return Ok(());
@@ -30,8 +31,8 @@ pub async fn announce(
 /// Sets [`Incident::stays_warning`](super::Incident).
 pub async fn keep_warnings(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
 ) -> Result<(), StoreError> {
     if ids.is_empty() {
         return Ok(());
@@ -43,9 +44,9 @@ pub async fn keep_warnings(
 
 pub async fn regrade(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     regrades: &[Regrade],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SEVERITY: &str = "UPDATE incidents SET severity = $3
         WHERE organisation_id = $1 AND id = $2 AND resolved_at IS NULL";
@@ -63,14 +64,14 @@ pub async fn regrade(
 }
 
 /// The newest event of an incident, its start and its end. The record can move these two without an event.
-pub type Version = (i64, i64, Option<i64>);
+pub type Version = (i64, Timestamp, Option<Timestamp>);
 
 /// Reads the versions of these incidents, and locks nothing.
 pub async fn versions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, Version>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
+) -> Result<BTreeMap<IncidentId, Version>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, last_event, started_at, recovered_at FROM incidents
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
@@ -86,9 +87,9 @@ pub async fn versions(
 /// Locks these incidents until the commit. Returns the number of each one's newest event.
 pub async fn lock(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
+) -> Result<BTreeMap<IncidentId, i64>, StoreError> {
     let plain = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let locking = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ",
         uuids "$2", " ORDER BY id FOR UPDATE");

@@ -9,11 +9,12 @@ use crate::params;
 use crate::{StoreError, Tx, json_text, listed_id, rows_text};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::RegionView;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::incident::{self, Change, Condition, EventKind, Open, Track};
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 /// How many changes one statement writes.
 const CHANGES: usize = 500;
@@ -36,13 +37,13 @@ pub struct NewChange {
     pub change: Change,
     pub evidence: Value,
     /// When the failure ended. A new incident that has this is stored as resolved.
-    pub recovered_at: Option<i64>,
+    pub recovered_at: Option<Timestamp>,
 }
 
 /// An event of an incident's timeline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EventKey {
-    pub incident_id: Uuid,
+    pub incident_id: IncidentId,
     pub number: i64,
 }
 
@@ -51,12 +52,12 @@ pub struct EventKey {
 /// change, but the next message has them.
 pub async fn follow(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     subject: &Subject,
     condition: impl FnOnce(Option<&Open>) -> Condition,
     evidence: Value,
-    now: i64,
-) -> Result<(Option<Change>, Option<Uuid>), StoreError> {
+    now: Timestamp,
+) -> Result<(Option<Change>, Option<IncidentId>), StoreError> {
     let (incident, open) = open_of(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
     let condition = condition(open.as_ref());
     let summary = condition.summary().map(str::to_owned);
@@ -80,10 +81,10 @@ pub async fn follow(
 /// Like [`record_all`], for one change. Returns the incident's id.
 pub async fn record_one(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     change: &NewChange,
-    now: i64,
-) -> Result<Uuid, StoreError> {
+    now: Timestamp,
+) -> Result<IncidentId, StoreError> {
     let numbered = Numbered::new(change);
     write(tx, organisation_id, std::slice::from_ref(&numbered), now).await?;
     Ok(numbered.id)
@@ -94,9 +95,9 @@ pub async fn record_one(
 /// one of them. Then run the whole transaction again.
 pub async fn record_all(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &[NewChange],
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<EventKey>, StoreError> {
     let numbered: Vec<Numbered<'_>> = changes.iter().map(Numbered::new).collect();
     for some in numbered.chunks(CHANGES) {
@@ -107,9 +108,9 @@ pub async fn record_all(
 
 async fn write(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &[Numbered<'_>],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     insert(tx, organisation_id, changes, now).await?;
     update(tx, organisation_id, changes, now).await?;
@@ -121,7 +122,7 @@ async fn write(
 
 /// A change, with the incident and the number of its event.
 struct Numbered<'a> {
-    id: Uuid,
+    id: IncidentId,
     number: i64,
     of: &'a NewChange,
 }
@@ -134,7 +135,7 @@ impl<'a> Numbered<'a> {
         }
     }
 
-    fn intent(&self, organisation_id: Uuid, now: i64) -> Option<Intent> {
+    fn intent(&self, organisation_id: OrganisationId, now: Timestamp) -> Option<Intent> {
         self.of.change.intent.map(|asked| Intent {
             organisation_id,
             incident_id: self.id,
@@ -165,9 +166,9 @@ impl<'a> Numbered<'a> {
 
 async fn insert(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &[Numbered<'_>],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$3",
         [id uuid, subject_kind text, subject_id text, subject_name text, verdict text, scope text,
@@ -189,7 +190,7 @@ async fn insert(
         row["track"] = one.of.track.as_str().into();
         row["subject_id"] = subject.id.as_str().into();
         row["subject_name"] = subject.name.as_str().into();
-        row["started_at"] = one.of.change.started_at.into();
+        row["started_at"] = one.of.change.started_at.as_millis().into();
         rows.push(row);
     }
     if rows.is_empty() {
@@ -201,9 +202,9 @@ async fn insert(
 
 async fn update(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &[Numbered<'_>],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [id uuid, verdict text, scope text, severity text, cause text, summary text, regions text,
@@ -219,8 +220,8 @@ async fn update(
     for one in changes.iter().filter(|one| one.of.incident.is_some()) {
         let mut row = one.columns()?;
         let over = one.of.change.kind() == EventKind::Resolved;
-        row["resolved_at"] = over.then_some(now).into();
-        row["started_at"] = one.of.change.started_at.into();
+        row["resolved_at"] = over.then_some(now.as_millis()).into();
+        row["started_at"] = one.of.change.started_at.as_millis().into();
         let flaps = one.of.incident.as_ref().is_some_and(|known| known.flaps);
         row["flaps"] = one.of.change.flaps(flaps).into();
         rows.push(row);
@@ -233,9 +234,9 @@ async fn update(
 
 async fn insert_events(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &[Numbered<'_>],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$3",
         [incident_id uuid, number bigint, kind text, verdict text, scope text, summary text,

@@ -3,13 +3,14 @@
 use super::{Incident, read};
 use crate::params;
 use crate::{StoreError, Tx};
-use uuid::Uuid;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 
 /// The open incidents of monitors that are down, or degraded since after `recent`, the newest first.
 pub async fn open_and_failing(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    recent: i64,
+    organisation_id: OrganisationId,
+    recent: Timestamp,
     limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1
@@ -22,10 +23,10 @@ pub async fn open_and_failing(
 /// Those of [`open_and_failing`] that others may form a group with.
 pub async fn influential(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    recent: i64,
+    organisation_id: OrganisationId,
+    recent: Timestamp,
     limit: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<IncidentId>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents WHERE organisation_id = $1
             AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
             AND ((verdict = 'degraded' AND track = 'verdict' AND started_at > $3)
@@ -39,23 +40,23 @@ pub async fn influential(
 /// The open incidents of those of these monitors that are down.
 pub async fn outages_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND verdict = 'down'
         AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
-    let subjects: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     tx.fetch_as(sql, params![organisation_id, subjects], read).await
 }
 
 /// The open incidents of these monitors.
 pub async fn open_of_monitors(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
-    let subjects: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     tx.fetch_as(sql, params![organisation_id, subjects], read).await
 }

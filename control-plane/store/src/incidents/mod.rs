@@ -13,12 +13,13 @@ mod reach;
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId, UserId};
 use hyperverge_control_core::incident::{Announcement, Details, IncidentState};
 use hyperverge_control_core::paging::LastDown;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 pub use acknowledge::{
     Acknowledger, acknowledge, acknowledge_as, describe, open_member, unacknowledge,
@@ -35,7 +36,7 @@ pub use reach::newly_reached;
 pub struct Event {
     /// Starts at 1.
     pub number: i64,
-    pub at: i64,
+    pub at: Timestamp,
     pub kind: String,
     pub verdict: Verdict,
     pub scope: Scope,
@@ -55,11 +56,11 @@ pub struct Filter {
     pub subject_kind: Option<SubjectKind>,
     pub scope: Option<Scope>,
     pub severity: Option<Severity>,
-    pub group: Option<Uuid>,
+    pub group: Option<GroupId>,
     /// Only incidents that lasted until this time or later, ms.
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
     /// Only incidents that began before this time, ms.
-    pub until: Option<i64>,
+    pub until: Option<Timestamp>,
 }
 
 /// The statement of [`page`], with a condition for which the database can use an index. Without it,
@@ -87,9 +88,9 @@ macro_rules! page {
 /// A page of incidents before `before`, the newest first. Ids rise with time.
 pub async fn page(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     filter: &Filter,
-    before: Option<Uuid>,
+    before: Option<IncidentId>,
     limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
     let over = filter.state.map(|state| state == IncidentState::Resolved);
@@ -108,17 +109,17 @@ pub async fn page(
         Some((kind, id)) => (kind.as_str(), id.as_str()),
         None => ("", ""),
     };
-    let before = before.unwrap_or(Uuid::max());
+    let before = before.unwrap_or(IncidentId::max());
     let mut values = params![organisation_id, before, resolved, kind, subject, limit];
     values.extend(params![
         filter.state.map_or("", IncidentState::as_str),
         filter.subject_kind.map_or("", SubjectKind::as_str),
         filter.scope.map_or("", Scope::as_str),
         filter.severity.map_or("", Severity::as_str),
-        filter.group.unwrap_or(Uuid::nil()),
-        Uuid::nil(),
-        filter.since.unwrap_or(i64::MIN),
-        filter.until.unwrap_or(i64::MAX),
+        filter.group.unwrap_or(GroupId::nil()),
+        GroupId::nil(),
+        filter.since.unwrap_or(Timestamp::MIN),
+        filter.until.unwrap_or(Timestamp::MAX),
     ]);
     tx.fetch_as(sql, values, read).await
 }
@@ -126,8 +127,8 @@ pub async fn page(
 /// The members of each of these groups that failed first, up to `most`, in this order.
 pub async fn of_groups(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    groups: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    groups: Vec<GroupId>,
     most: i64,
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT i.* FROM (SELECT id, ROW_NUMBER() OVER (
@@ -140,8 +141,8 @@ pub async fn of_groups(
 /// All members of these groups, also the listed ones.
 pub async fn in_groups(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    groups: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    groups: Vec<GroupId>,
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, groups], read).await
@@ -150,8 +151,8 @@ pub async fn in_groups(
 /// One incident.
 pub async fn get(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: IncidentId,
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1 AND id = $2";
     tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(read).transpose()
@@ -160,8 +161,8 @@ pub async fn get(
 /// A page of an incident's timeline in order, after the event `after`. 0 means from the beginning.
 pub async fn timeline(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: IncidentId,
     after: i64,
     limit: i64,
 ) -> Result<Vec<Event>, StoreError> {
@@ -173,9 +174,9 @@ pub async fn timeline(
 /// The newest events of an incident's timeline by `until`, in order.
 pub async fn newest(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    until: i64,
+    organisation_id: OrganisationId,
+    id: IncidentId,
+    until: Timestamp,
     limit: i64,
 ) -> Result<Vec<Event>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_events
@@ -187,9 +188,9 @@ pub async fn newest(
 /// Like [`newest`], but only decisions about the incident itself, not about notifications.
 pub async fn decisions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    until: i64,
+    organisation_id: OrganisationId,
+    id: IncidentId,
+    until: Timestamp,
     limit: i64,
 ) -> Result<Vec<Event>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_events
@@ -212,11 +213,11 @@ fn read_event(row: &Row) -> Result<Event, StoreError> {
 /// already count the event.
 pub(super) async fn insert_event_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    user_id: Uuid,
+    organisation_id: OrganisationId,
+    id: IncidentId,
+    user_id: UserId,
     (kind, summary): (&str, &str),
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
             kind, verdict, scope, summary, evidence)
@@ -229,8 +230,8 @@ pub(super) async fn insert_event_of(
 /// The incidents with these ids.
 pub async fn these(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND id ", uuids "$2", "");
@@ -240,21 +241,21 @@ pub async fn these(
 /// When the verdict of each of these monitors was last down.
 pub async fn downs(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, LastDown>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, LastDown>, StoreError> {
     let sql = crate::among!(tx, "SELECT subject_id, MAX(resolved_at) AS over_at,
             COUNT(*) - COUNT(resolved_at) AS open,
             COUNT(CASE WHEN resolved_at IS NULL AND verdict = 'down' THEN 1 END) AS down
         FROM incidents WHERE organisation_id = $1 AND subject_kind = 'monitor'
             AND (verdict = 'down' OR paged) AND subject_id ", texts "$2", " GROUP BY subject_id");
-    let ids: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    let ids: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     let mut found = BTreeMap::new();
     for row in &rows {
         let Ok(id) = row.get::<String>("subject_id")?.parse() else { continue };
         let open = row.get::<i64>("open")? > 0;
-        let over_at: Option<i64> = row.get("over_at")?;
+        let over_at: Option<Timestamp> = row.get("over_at")?;
         let pages_now = row.get::<i64>("down")? > 0;
         found.insert(id, LastDown { pages_now, over_at: over_at.filter(|_| !open) });
     }
@@ -264,21 +265,21 @@ pub async fn downs(
 /// The monitors that these incidents are about.
 pub async fn monitors_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
+) -> Result<BTreeSet<MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT subject_id FROM incidents WHERE organisation_id = $1
             AND subject_kind || '' = 'monitor' AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
-    let ids: Vec<Option<Uuid>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
+    let ids: Vec<Option<MonitorId>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
     Ok(ids.into_iter().flatten().collect())
 }
 
 /// The open incidents about everything but monitors.
 pub async fn open_platform_incidents(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
 ) -> Result<Vec<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents
         WHERE organisation_id = $1 AND subject_kind <> 'monitor' AND resolved_at IS NULL";
@@ -286,7 +287,8 @@ pub async fn open_platform_incidents(
 }
 
 pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
-    let announced = row.get::<Option<i64>>("announced_at")?.zip(row.optional_word("announced_as")?);
+    let announced =
+        row.get::<Option<Timestamp>>("announced_at")?.zip(row.optional_word("announced_as")?);
     let incident = from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
             resolved_at, recovered_at, acknowledged_at, acknowledged_by, acknowledged_as, last_event, paged, flaps;

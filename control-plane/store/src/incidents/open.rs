@@ -4,16 +4,16 @@ use super::{Incident, read};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::correlation::{RegionView, Scope};
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::incident::{Open, OutagePhase, Track};
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Like [`open_of_all`], for one subject.
 pub async fn open_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_id: &str,
 ) -> Result<Option<(Incident, Open)>, StoreError> {
@@ -25,7 +25,7 @@ pub async fn open_of(
 /// the commit.
 pub async fn open_of_all(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_ids: Vec<String>,
 ) -> Result<BTreeMap<String, (Incident, Open)>, StoreError> {
@@ -36,7 +36,7 @@ pub async fn open_of_all(
 /// the lock of their monitor is enough.
 pub async fn open_on(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_ids: Vec<String>,
     of_certificates: bool,
@@ -49,7 +49,7 @@ pub async fn open_on(
         " ORDER BY subject_id, id FOR UPDATE");
     let sql = if of_certificates { plain } else { tx.for_update(plain, locking) };
     let rows = tx.fetch_all(sql, params![organisation_id, kind.as_str(), subject_ids]).await?;
-    let mut found: BTreeMap<Uuid, (Incident, Open)> = BTreeMap::new();
+    let mut found: BTreeMap<IncidentId, (Incident, Open)> = BTreeMap::new();
     let all: Vec<Incident> = rows.iter().map(read).collect::<Result<_, _>>()?;
     for of_subject in all.chunk_by(|a, b| a.subject_id == b.subject_id) {
         let asked =
@@ -84,15 +84,15 @@ fn begun(incident: &Incident) -> Result<Open, StoreError> {
 /// Adds what their timelines say.
 async fn past(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    found: &mut BTreeMap<Uuid, (Incident, Open)>,
+    organisation_id: OrganisationId,
+    found: &mut BTreeMap<IncidentId, (Incident, Open)>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, scope, verdict, MAX(at) AS at
         FROM incident_events WHERE organisation_id = $1 AND incident_id ", uuids "$2",
         " GROUP BY incident_id, scope, verdict");
-    let ids: Vec<Uuid> = found.keys().copied().collect();
+    let ids: Vec<IncidentId> = found.keys().copied().collect();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let id: Uuid = row.get("incident_id")?;
+        let id: IncidentId = row.get("incident_id")?;
         let Some((_, open)) = found.get_mut(&id) else { continue };
         open.changed_at = open.changed_at.max(row.get("at")?);
         if row.get::<String>("verdict")? == "down" {
@@ -105,18 +105,19 @@ async fn past(
 /// Adds the outages whose announcement waits.
 async fn waiting(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    found: &mut BTreeMap<Uuid, (Incident, Open)>,
+    organisation_id: OrganisationId,
+    found: &mut BTreeMap<IncidentId, (Incident, Open)>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, hold_reason FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND kind = 'opened' AND NOT quiet
             AND incident_id ", uuids "$2", "");
-    let ids: Vec<Uuid> = found.values().filter(|(it, _)| !it.paged).map(|(it, _)| it.id).collect();
+    let ids: Vec<IncidentId> =
+        found.values().filter(|(it, _)| !it.paged).map(|(it, _)| it.id).collect();
     if ids.is_empty() {
         return Ok(());
     }
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let id: Uuid = row.get("incident_id")?;
+        let id: IncidentId = row.get("incident_id")?;
         let Some((_, open)) = found.get_mut(&id) else { continue };
         let is_suppressed = row.get::<Option<String>>("hold_reason")?.is_some();
         open.phase = OutagePhase::new(false, Some(is_suppressed));

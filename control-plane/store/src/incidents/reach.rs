@@ -4,17 +4,17 @@ use super::change::NewChange;
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::correlation::Scope;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The scopes that these changes widen an open incident to for the first time. Call this before the
 /// changes are stored, because the timeline has the earlier scopes.
 pub async fn newly_reached(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &[NewChange],
 ) -> Result<Vec<Scope>, StoreError> {
-    let widening: BTreeMap<Uuid, Scope> = changes
+    let widening: BTreeMap<IncidentId, Scope> = changes
         .iter()
         .filter_map(|one| one.incident.as_ref().map(|incident| (incident, one.change.scope)))
         .filter(|(incident, scope)| *scope > incident.scope)
@@ -25,13 +25,14 @@ pub async fn newly_reached(
     }
     let sql = crate::among!(tx, "SELECT DISTINCT incident_id, scope FROM incident_events
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
-    let ids: Vec<Uuid> = widening.keys().copied().collect();
-    let mut widest: BTreeMap<Uuid, Scope> = BTreeMap::new();
+    let ids: Vec<IncidentId> = widening.keys().copied().collect();
+    let mut widest: BTreeMap<IncidentId, Scope> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let scope: Scope = row.word("scope")?;
         let widest = widest.entry(row.get("incident_id")?).or_insert(scope);
         *widest = scope.max(*widest);
     }
-    let is_new = |(id, scope): &(Uuid, Scope)| widest.get(id).is_none_or(|before| scope > before);
+    let is_new =
+        |(id, scope): &(IncidentId, Scope)| widest.get(id).is_none_or(|before| scope > before);
     Ok(widening.into_iter().filter(is_new).map(|(_, scope)| scope).collect())
 }

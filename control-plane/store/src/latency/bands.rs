@@ -3,17 +3,18 @@
 use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx, listed_bytes, rows_text};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::{Band, Baseline, Detector, Rule, SeenCertificate};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
 use prost::Message;
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The time of the next visit while learning is off.
-pub const WHEN_LEARNING: i64 = -1;
+pub const WHEN_LEARNING: Timestamp = Timestamp::from_millis(-1);
 
 /// A series to visit.
 #[derive(Debug)]
@@ -48,14 +49,15 @@ pub async fn mark(tx: &mut Tx, series: BTreeSet<i64>) -> Result<(), StoreError> 
 pub async fn take_due(
     tx: &mut Tx,
     is_learning: bool,
-    now: i64,
+    now: Timestamp,
     most: i64,
 ) -> Result<BTreeSet<i64>, StoreError> {
     const MARKED: &str = "DELETE FROM unusual_series
         WHERE series IN (SELECT series FROM unusual_series LIMIT $1) RETURNING series";
     const DUE: &str = "SELECT series FROM bands WHERE visit_at BETWEEN $1 AND $2
         ORDER BY visit_at LIMIT $3";
-    let (first, last) = if is_learning { (WHEN_LEARNING, now) } else { (0, i64::MAX) };
+    let (first, last) =
+        if is_learning { (WHEN_LEARNING, now) } else { (Timestamp::UNIX_EPOCH, Timestamp::MAX) };
     let mut rows = tx.fetch_all(MARKED, params![most]).await?;
     rows.extend(tx.fetch_all(DUE, params![first, last, most]).await?);
     rows.iter().map(|row| row.get("series")).collect()
@@ -89,7 +91,7 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
                 get: read_until_us, target_revision;
                 .. detector: detector(row)?, certificate: certificate(row)?,
             }),
-            rule: Rule::of(kind, interval.cast_signed()),
+            rule: Rule::of(kind, TimeDelta::from_millis(interval.cast_signed())),
             target_revision: schedule.and(row.get::<Option<i64>>("present_target")?),
         })
     };
@@ -97,7 +99,7 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
 }
 
 /// Stores what was learned of each series that still exists, and the time of its next visit.
-pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, i64)]) -> Result<(), StoreError> {
+pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, Timestamp)]) -> Result<(), StoreError> {
     let bands = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
             target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
         "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
@@ -132,8 +134,8 @@ pub async fn forget(tx: &mut Tx, series: i64) -> Result<(), StoreError> {
 /// The bands of these monitors' present targets, by series.
 pub async fn of_monitors(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<i64, Band>, StoreError> {
     let sql = crate::among!(tx, "SELECT s.id, d.body
         FROM monitors m JOIN series s ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
@@ -156,7 +158,7 @@ fn detector(row: &Row) -> Result<Detector, StoreError> {
 
 pub(super) fn certificate(row: &Row) -> Result<Option<SeenCertificate>, StoreError> {
     let expires_s: Option<i64> = row.get("certificate_expires_s")?;
-    let both = expires_s.zip(row.get::<Option<i64>>("certificate_since")?);
+    let both = expires_s.zip(row.get::<Option<Timestamp>>("certificate_since")?);
     Ok(both.map(|(expires_s, since)| SeenCertificate { expires_s, since }))
 }
 

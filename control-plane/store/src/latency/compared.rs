@@ -5,17 +5,18 @@ use crate::params;
 use crate::{Row, StoreError, Tx, results, states};
 use hyperverge_control_core::correlation::{MonitorRegion, Thresholds, view};
 use hyperverge_control_core::differences::{ComparedMonitor, ComparedRegion};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::latency::SeenCertificate;
+use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// Up to `most` monitors that fail in some regions, are slow, or have several certificates.
 pub async fn differing(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     most: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT monitor_id FROM (
             SELECT monitor_id, 0 AS place FROM monitor_states
                 WHERE organisation_id = $1 AND scope IN ('local', 'regional')
@@ -37,10 +38,10 @@ pub async fn differing(
 /// Their rank is 0 if it went on then, and 1 if it was over.
 pub async fn ranks(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    range: &Range<i64>,
-    at: i64,
-) -> Result<BTreeMap<Uuid, u8>, StoreError> {
+    organisation_id: OrganisationId,
+    range: &Range<Timestamp>,
+    at: Timestamp,
+) -> Result<BTreeMap<MonitorId, u8>, StoreError> {
     const SLOWDOWNS: &str = "SELECT monitor_id, MAX(COALESCE(resolved_at, $4)) AS until_at
         FROM slowdowns WHERE organisation_id = $1 AND started_at < $3 AND opened_at < $4
             AND (resolved_at IS NULL OR resolved_at >= $4 OR ended_at > $2)
@@ -50,8 +51,8 @@ pub async fn ranks(
             AND started_at < $3 AND opened_at < $4 AND (resolved_at IS NULL OR resolved_at > $2)
         GROUP BY subject_id";
     let values = params![organisation_id, range.start, range.end, at];
-    let mut found: BTreeMap<Uuid, u8> = BTreeMap::new();
-    let mut add = |id: Uuid, until: i64| {
+    let mut found: BTreeMap<MonitorId, u8> = BTreeMap::new();
+    let mut add = |id: MonitorId, until: Timestamp| {
         let rank = found.entry(id).or_insert(1);
         *rank = (*rank).min(u8::from(until < at));
     };
@@ -67,16 +68,16 @@ pub async fn ranks(
 /// Those of these monitors that are enabled, with the regions that can check them.
 pub async fn monitors(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: &[Uuid],
-    now: i64,
+    organisation_id: OrganisationId,
+    ids: &[MonitorId],
+    now: Timestamp,
 ) -> Result<Vec<ComparedMonitor>, StoreError> {
     if ids.is_empty() {
         return Ok(Vec::new());
     }
     let watched = states::watched(tx, organisation_id, ids).await?;
     let mut newest = results::current(tx, organisation_id, ids.to_vec()).await?;
-    let open = i64::MAX - 1..i64::MAX;
+    let open = Timestamp::MAX - TimeDelta::MILLISECOND..Timestamp::MAX;
     let mut open = slowdowns::overlapping(tx, organisation_id, ids.to_vec(), &open, 1).await?;
     let usual = usual(tx, organisation_id, ids).await?;
     let enabled = watched.into_iter().filter(|monitor| monitor.spec.enabled);
@@ -95,8 +96,7 @@ pub async fn monitors(
                 since: seen.since.unwrap_or(now),
                 reason: seen.reason,
                 message: seen.message,
-                failure: seen.failure,
-                checked_at: check.as_ref().map_or(now, |check| check.started_us / 1_000),
+                failure: seen.failure,                checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
                 address: check.and_then(|check| check.address),
                 slowdown: slowdown.and_then(|mut found| found.pop()),
                 is_above_band: duration.zip(limit).map(|(duration, limit)| duration > limit),
@@ -107,7 +107,7 @@ pub async fn monitors(
             id,
             name: spec.name.clone(),
             labels: spec.labels.clone(),
-            interval_ms: spec.interval.as_millis().cast_signed(),
+            interval_ms: TimeDelta::from_std(spec.interval.0),
             regions: monitor.seats.iter().filter_map(region).collect(),
         }
     });
@@ -115,13 +115,13 @@ pub async fn monitors(
 }
 
 /// The limit and the certificate of a series.
-type Usual = (Option<i64>, Option<SeenCertificate>);
+type Usual = (Option<Micros>, Option<SeenCertificate>);
 
 async fn usual(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: &[Uuid],
-) -> Result<BTreeMap<(Uuid, Uuid), Usual>, StoreError> {
+    organisation_id: OrganisationId,
+    ids: &[MonitorId],
+) -> Result<BTreeMap<(MonitorId, RegionId), Usual>, StoreError> {
     let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, b.*
         FROM monitors m JOIN series s ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
             JOIN bands b ON b.series = s.id AND b.target_revision = m.target_revision

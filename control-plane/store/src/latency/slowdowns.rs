@@ -3,17 +3,18 @@
 use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::latency::{Ending, Slowdown};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// Stores a new slowdown, or the news of one that goes on.
 pub async fn put(
     tx: &mut Tx,
     series: &Series,
     slowdown: &Slowdown,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO slowdowns (organisation_id, monitor_id, region_id, started_at,
             ended_at, ending, opened_at, resolved_at, phase, usual_us, observed_us, factor)
@@ -32,11 +33,11 @@ pub async fn put(
 /// The `most` newest slowdowns that overlap `range`, by monitor and region.
 pub async fn overlapping(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    range: &Range<i64>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    range: &Range<Timestamp>,
     most: i64,
-) -> Result<BTreeMap<(Uuid, Uuid), Vec<Slowdown>>, StoreError> {
+) -> Result<BTreeMap<(MonitorId, RegionId), Vec<Slowdown>>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM (SELECT *, ROW_NUMBER() OVER (
                 PARTITION BY monitor_id, region_id ORDER BY started_at DESC) AS place
             FROM slowdowns WHERE organisation_id = $1 AND (ended_at IS NULL OR ended_at > $3)
@@ -53,9 +54,9 @@ pub async fn overlapping(
 /// Up to `most` monitors with a slowdown that goes on.
 pub async fn slow_monitors(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     most: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT DISTINCT monitor_id FROM slowdowns
         WHERE organisation_id = $1 AND resolved_at IS NULL ORDER BY monitor_id LIMIT $2";
     let rows = tx.fetch_all(SQL, params![organisation_id, most]).await?;
@@ -65,10 +66,10 @@ pub async fn slow_monitors(
 /// When and how the newest slowdown of a region, or of any, has ended since a time.
 pub async fn newest_ending(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Option<Uuid>,
-    since: i64,
-) -> Result<Option<(i64, Ending)>, StoreError> {
+    organisation_id: OrganisationId,
+    region_id: Option<RegionId>,
+    since: Timestamp,
+) -> Result<Option<(Timestamp, Ending)>, StoreError> {
     const SQL: &str = "SELECT ended_at, ending FROM slowdowns
         WHERE organisation_id = $1 AND region_id = COALESCE($2, region_id) AND resolved_at >= $3
         ORDER BY resolved_at DESC, ended_at DESC LIMIT 1";
@@ -77,7 +78,7 @@ pub async fn newest_ending(
 }
 
 /// The organisations with a slowdown that goes on, or an open incident about one.
-pub async fn organisations(tx: &mut Tx) -> Result<Vec<Uuid>, StoreError> {
+pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM slowdowns WHERE resolved_at IS NULL
         UNION SELECT organisation_id FROM incidents
             WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'latency'";
@@ -87,7 +88,7 @@ pub async fn organisations(tx: &mut Tx) -> Result<Vec<Uuid>, StoreError> {
 fn read(row: &Row) -> Result<Slowdown, StoreError> {
     Ok(Slowdown {
         started_at: row.get("started_at")?,
-        end: row.get::<Option<i64>>("ended_at")?.zip(row.optional_word("ending")?),
+        end: row.get::<Option<Timestamp>>("ended_at")?.zip(row.optional_word("ending")?),
         phase: row.optional_word("phase")?,
         usual: row.get("usual_us")?,
         observed: row.get("observed_us")?,

@@ -5,26 +5,27 @@ pub mod uses;
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::{from_row, limits, params};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::secrets::named::NamedSecret;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// A stored secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredSecret {
-    pub id: Uuid,
+    pub id: SecretId,
     pub name: String,
     pub hosts: Vec<String>,
     /// Where a manager keeps the value. `None` if somebody entered it.
     pub source: Option<String>,
     pub sealed_value: Vec<u8>,
-    pub value_changed_at: i64,
-    pub refreshed_at: Option<i64>,
-    pub failing_since: Option<i64>,
+    pub value_changed_at: Timestamp,
+    pub refreshed_at: Option<Timestamp>,
+    pub failing_since: Option<Timestamp>,
     pub failure: Option<String>,
     /// Starts at 1. A refresh raises it only if the value changes.
     pub revision: i64,
-    pub created_at: i64,
-    pub updated_at: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
 }
 
 pub const SECRETS: Table<StoredSecret> = Table {
@@ -46,7 +47,11 @@ pub const SECRETS: Table<StoredSecret> = Table {
 
 impl StoredSecret {
     /// The secret with its value.
-    pub fn open(&self, keys: &Keys, organisation: Uuid) -> Result<NamedSecret, StoreError> {
+    pub fn open(
+        &self,
+        keys: &Keys,
+        organisation: OrganisationId,
+    ) -> Result<NamedSecret, StoreError> {
         let place = sealed_value_place(organisation, self.id);
         let value = keys.open_sealed(place.as_bytes(), &self.sealed_value).map_err(unreadable)?;
         let value = String::from_utf8(value).map_err(unreadable)?;
@@ -54,7 +59,13 @@ impl StoredSecret {
     }
 
     /// Encrypts `value`, unless the secret has it already. Returns whether it is new.
-    pub fn set_value(&mut self, keys: &Keys, organisation: Uuid, value: &str, now: i64) -> bool {
+    pub fn set_value(
+        &mut self,
+        keys: &Keys,
+        organisation: OrganisationId,
+        value: &str,
+        now: Timestamp,
+    ) -> bool {
         if self.open(keys, organisation).is_ok_and(|known| known.value == value) {
             return false;
         }
@@ -66,7 +77,7 @@ impl StoredSecret {
 }
 
 /// The encryption binds a value to its secret.
-pub fn sealed_value_place(organisation: Uuid, secret: Uuid) -> String {
+pub fn sealed_value_place(organisation: OrganisationId, secret: SecretId) -> String {
     format!("secret/{organisation}/{secret}")
 }
 
@@ -75,7 +86,7 @@ pub fn sealed_value_place(organisation: Uuid, secret: Uuid) -> String {
 /// ones, and the two would wait for each other.
 pub async fn hold(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     lower_name: &str,
 ) -> Result<Option<StoredSecret>, StoreError> {
     const PLAIN: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2";
@@ -86,13 +97,20 @@ pub async fn hold(
 }
 
 /// The secrets that come from a manager, by name.
-pub async fn managed(tx: &mut Tx, organisation: Uuid) -> Result<Vec<StoredSecret>, StoreError> {
+pub async fn managed(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+) -> Result<Vec<StoredSecret>, StoreError> {
     const SQL: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND source IS NOT NULL
         ORDER BY lower_name LIMIT $2";
     tx.fetch_all(SQL, params![organisation, limits::SECRETS]).await?.iter().map(read).collect()
 }
 
-pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: SecretId,
+) -> Result<(), StoreError> {
     const SQL: &str = "DELETE FROM secrets WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, id]).await.map(drop)
 }
@@ -110,7 +128,9 @@ fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> StoreErr
 }
 
 impl Record for StoredSecret {
-    fn id(&self) -> Uuid {
+    type Id = SecretId;
+
+    fn id(&self) -> SecretId {
         self.id
     }
 
@@ -118,7 +138,7 @@ impl Record for StoredSecret {
         self.revision
     }
 
-    fn revise(&mut self, now: i64) {
+    fn revise(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }

@@ -4,6 +4,7 @@ use super::{SECRETS, StoredSecret};
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{Id, OrganisationId, SecretId};
 use hyperverge_control_core::secrets::named::NamedSecrets;
 use uuid::Uuid;
 
@@ -19,21 +20,25 @@ pub struct Owner {
 /// The secrets that a monitor or channel uses.
 pub async fn of(
     tx: &mut Tx,
-    organisation: Uuid,
-    owner: Uuid,
+    organisation: OrganisationId,
+    owner: impl Id,
 ) -> Result<Vec<StoredSecret>, StoreError> {
     const SQL: &str = "SELECT s.* FROM secret_uses u
         JOIN secrets s ON s.organisation_id = u.organisation_id AND s.id = u.secret_id
         WHERE u.organisation_id = $1 AND u.owner_id = $2";
-    tx.fetch_all(SQL, params![organisation, owner]).await?.iter().map(SECRETS.read).collect()
+    tx.fetch_all(SQL, params![organisation, owner.as_uuid()])
+        .await?
+        .iter()
+        .map(SECRETS.read)
+        .collect()
 }
 
 /// Like [`of`], with their values.
 pub async fn values(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
-    owner: Uuid,
+    organisation: OrganisationId,
+    owner: impl Id,
 ) -> Result<NamedSecrets, StoreError> {
     let open =
         |row: &StoredSecret| Ok((row.name.to_ascii_lowercase(), row.open(keys, organisation)?));
@@ -43,16 +48,16 @@ pub async fn values(
 /// Replaces the secrets that a monitor or channel uses.
 pub async fn set(
     tx: &mut Tx,
-    organisation: Uuid,
-    owner: Uuid,
-    secrets: &[Uuid],
+    organisation: OrganisationId,
+    owner: impl Id,
+    secrets: &[SecretId],
 ) -> Result<(), StoreError> {
     const FORGET: &str = "DELETE FROM secret_uses WHERE organisation_id = $1 AND owner_id = $2";
     const ADD: &str =
         "INSERT INTO secret_uses (organisation_id, secret_id, owner_id) VALUES ($1, $2, $3)";
-    tx.execute(FORGET, params![organisation, owner]).await?;
+    tx.execute(FORGET, params![organisation, owner.as_uuid()]).await?;
     for secret in secrets {
-        tx.execute(ADD, params![organisation, *secret, owner]).await?;
+        tx.execute(ADD, params![organisation, *secret, owner.as_uuid()]).await?;
     }
     Ok(())
 }
@@ -60,8 +65,8 @@ pub async fn set(
 /// Up to `limit` owners of a secret: channels before monitors, by name.
 pub async fn owners(
     tx: &mut Tx,
-    organisation: Uuid,
-    secret: Uuid,
+    organisation: OrganisationId,
+    secret: SecretId,
     limit: i64,
 ) -> Result<Vec<Owner>, StoreError> {
     const SQL: &str = "SELECT 'monitor' AS kind, m.id AS id, m.name AS name FROM secret_uses u
@@ -76,7 +81,11 @@ pub async fn owners(
 }
 
 /// How many monitors and channels use a secret.
-pub async fn count(tx: &mut Tx, organisation: Uuid, secret: Uuid) -> Result<i64, StoreError> {
+pub async fn count(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    secret: SecretId,
+) -> Result<i64, StoreError> {
     const SQL: &str =
         "SELECT COUNT(*) AS found FROM secret_uses WHERE organisation_id = $1 AND secret_id = $2";
     let row = tx.fetch_optional(SQL, params![organisation, secret]).await?;

@@ -2,19 +2,20 @@
 
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::Mark;
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// The monitors for which no new mark has come since the claim. Locks their marks until the commit.
 /// Skips a mark that another transaction renews, because waiting for it could deadlock.
 pub async fn still_claimed(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     is_upgrade: bool,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeSet<MonitorId>, StoreError> {
     let sql = tx.for_update(
         "SELECT monitor_id FROM outdated_records WHERE organisation_id = $1 AND is_upgrade = $2
             AND is_claimed AND monitor_id IN (SELECT unhex(value) FROM json_each($3))",
@@ -28,9 +29,9 @@ pub async fn still_claimed(
 /// Replaces each monitor's mark by what remains of it, with the time when that is due.
 pub async fn finish(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     is_upgrade: bool,
-    remainders: &[(Uuid, Option<(Mark, i64)>)],
+    remainders: &[(MonitorId, Option<(Mark, Timestamp)>)],
 ) -> Result<(), StoreError> {
     let delete = crate::among!(tx, "DELETE FROM outdated_records
         WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id ", uuids "$3", "");

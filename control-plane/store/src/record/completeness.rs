@@ -3,20 +3,21 @@
 use crate::{StoreError, Tx, params, presence, states};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::correlation::Thresholds;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::RecordMark;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// A record that is behind by less than this is complete, ms. Agents send a batch at least every
 /// ten seconds.
-const LAG_MS: i64 = 15_000;
+const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
 
 /// The marks of those of these monitors whose record is not complete.
 pub async fn completeness(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-) -> Result<BTreeMap<Uuid, RecordMark>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+) -> Result<BTreeMap<MonitorId, RecordMark>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM (SELECT m.monitor_id,
             (SELECT MAX(CASE WHEN g.complete_through > a.assigned_at
                     THEN g.complete_through ELSE a.assigned_at END)
@@ -34,11 +35,11 @@ pub async fn completeness(
     for row in
         tx.fetch_all(sql, params![organisation_id, now - LAG_MS, monitor_ids.to_vec()]).await?
     {
-        let (id, overdue_at): (Uuid, _) = (row.get("monitor_id")?, row.get("overdue_at")?);
-        let through: Option<i64> = row.get("reported_through")?;
+        let (id, overdue_at): (MonitorId, _) = (row.get("monitor_id")?, row.get("overdue_at")?);
+        let through: Option<Timestamp> = row.get("reported_through")?;
         let reported_through = through.filter(|at| *at < now - LAG_MS);
         // The verdicts of a job are not computed again.
-        late.extend(through.and(row.get::<Option<i64>>("late_from")?).map(|from| (id, from)));
+        late.extend(through.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)));
         marks.insert(id, RecordMark { reported_through, overdue_at, ..RecordMark::default() });
     }
     if marks.is_empty() {
@@ -63,8 +64,8 @@ pub async fn completeness(
 /// Whether results from before `until` are still to come, or not in the records yet.
 pub async fn is_incomplete(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    until: i64,
+    organisation_id: OrganisationId,
+    until: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS found FROM outdated_records
             WHERE organisation_id = $1 AND NOT is_upgrade AND from_at < $2

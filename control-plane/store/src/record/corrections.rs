@@ -4,17 +4,18 @@ use crate::history::Span;
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text, uptime};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{Correction, Rewrite};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::iter::repeat;
-use uuid::Uuid;
 
 /// Writes the record of each span. Lock the monitors' verdicts first.
 pub async fn write(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     records: &[(Span, &Rewrite)],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let changed: Vec<_> =
         records.iter().filter_map(|(span, it)| Some((*span, it.changes.as_deref()?))).collect();
@@ -46,10 +47,10 @@ pub async fn write(
 /// The newest correction of a monitor's verdict at the time `at`, and when it was made.
 pub async fn correction_at(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    at: i64,
-) -> Result<Option<(Correction, i64)>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    at: Timestamp,
+) -> Result<Option<(Correction, Timestamp)>, StoreError> {
     const SQL: &str = "SELECT * FROM corrections
         WHERE organisation_id = $1 AND monitor_id = $2 AND from_at <= $3 AND until_at > $3
         ORDER BY corrected_at DESC LIMIT 1";

@@ -4,20 +4,21 @@ use super::Claimed;
 use crate::history::listed_spans;
 use crate::params;
 use crate::{Row, StoreError, Tx, rows_text};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::record::HOLD_MS;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 const HOLD_REASON: &str = "late results may change when it ended";
 /// How long an end still waits when the next outage has begun, ms.
-const HURRIED_MS: i64 = 3_000;
+const HURRIED_MS: TimeDelta = TimeDelta::from_secs(3);
 
 /// An incident that has just resolved.
 #[derive(Debug, Clone, Copy)]
 pub struct End {
-    pub incident_id: Uuid,
-    pub monitor_id: Uuid,
+    pub incident_id: IncidentId,
+    pub monitor_id: MonitorId,
     /// It waits even without late results.
     pub is_uncertain: bool,
 }
@@ -26,9 +27,9 @@ pub struct End {
 /// not in its record yet. Puts those records first.
 pub async fn hold_ends(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     ends: &[End],
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     if ends.is_empty() {
         return Ok(());
@@ -39,12 +40,12 @@ pub async fn hold_ends(
     let hold = crate::among!(tx, "UPDATE page_intents SET hold_reason = $4,
             due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
-    let monitors: Vec<Uuid> = ends.iter().map(|end| end.monitor_id).collect();
+    let monitors: Vec<MonitorId> = ends.iter().map(|end| end.monitor_id).collect();
     let rows = tx.fetch_all(late, params![organisation_id, monitors]).await?;
-    let late = rows.iter().map(|row| row.get::<Uuid>("monitor_id"));
-    let late = late.collect::<Result<BTreeSet<Uuid>, _>>()?;
+    let late = rows.iter().map(|row| row.get::<MonitorId>("monitor_id"));
+    let late = late.collect::<Result<BTreeSet<MonitorId>, _>>()?;
     let held = ends.iter().filter(|end| end.is_uncertain || late.contains(&end.monitor_id));
-    let (held, monitors): (Vec<Uuid>, _) =
+    let (held, monitors): (Vec<IncidentId>, _) =
         held.map(|end| (end.incident_id, end.monitor_id)).unzip();
     if !held.is_empty() {
         tx.execute(hold, params![organisation_id, now, HOLD_MS, HOLD_REASON, held]).await?;
@@ -55,8 +56,8 @@ pub async fn hold_ends(
 
 async fn put_first(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "UPDATE outdated_records SET due_at = 0
         WHERE organisation_id = $1 AND NOT is_upgrade AND monitor_id ", uuids "$2", "");
@@ -66,9 +67,9 @@ async fn put_first(
 /// Leaves the ends of these monitors only the time to read what is stored.
 pub async fn hurry_ends(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     if monitor_ids.is_empty() {
         return Ok(());
@@ -77,7 +78,7 @@ pub async fn hurry_ends(
         WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3 AND due_at > $2
             AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
                 AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
-    let monitors: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    let monitors: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     if tx.execute(sql, params![organisation_id, now + HURRIED_MS, HOLD_REASON, monitors]).await? > 0
     {
         put_first(tx, organisation_id, monitor_ids.to_vec()).await?;
@@ -89,7 +90,7 @@ pub async fn hurry_ends(
 #[derive(Debug, Clone, Copy)]
 pub struct WaitingEnd {
     /// When the outage ended, as far as is known.
-    pub ended_at: i64,
+    pub ended_at: Timestamp,
     /// It cannot wait for agents any longer.
     pub is_due: bool,
 }
@@ -97,10 +98,10 @@ pub struct WaitingEnd {
 /// The end that has waited longest for each of these records.
 pub async fn waiting_ends(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     claimed: &[Claimed],
-    now: i64,
-) -> Result<BTreeMap<Uuid, WaitingEnd>, StoreError> {
+    now: Timestamp,
+) -> Result<BTreeMap<MonitorId, WaitingEnd>, StoreError> {
     let sql = crate::listed!(tx, "$3", [monitor_id uuid, subject_id text],
         "SELECT l.monitor_id, MIN(+p.due_at) AS due_at,
             MAX(COALESCE(i.recovered_at, i.resolved_at, 0)) AS ended_at
@@ -109,11 +110,11 @@ pub async fn waiting_ends(
             AND p.organisation_id = $1 AND p.incident_id = i.id AND p.settled_at IS NULL
             AND p.hold_reason = $2
         GROUP BY l.monitor_id");
-    let spans: Vec<_> = claimed.iter().map(|one| one.span(0..now)).collect();
+    let spans: Vec<_> = claimed.iter().map(|one| one.span(Timestamp::UNIX_EPOCH..now)).collect();
     let rows =
         tx.fetch_all(sql, params![organisation_id, HOLD_REASON, listed_spans(&spans)]).await?;
     let read = |row: &Row| {
-        let is_due = row.get::<i64>("due_at")? <= now + HURRIED_MS;
+        let is_due = row.get::<Timestamp>("due_at")? <= now + HURRIED_MS;
         Ok((row.get("monitor_id")?, WaitingEnd { ended_at: row.get("ended_at")?, is_due }))
     };
     rows.iter().map(read).collect()
@@ -123,8 +124,8 @@ pub async fn waiting_ends(
 /// has the time up to which that is computed. Returns how many notifications waited.
 pub async fn release_ends(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    recorded: &[(Uuid, i64)],
+    organisation_id: OrganisationId,
+    recorded: &[(MonitorId, Timestamp)],
 ) -> Result<u64, StoreError> {
     if recorded.is_empty() {
         return Ok(0);

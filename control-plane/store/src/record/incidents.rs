@@ -5,10 +5,11 @@ use crate::history::{Span, by_monitor, listed_spans};
 use crate::{Row, StoreError, Tx, json_text};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::FAILURE_RATE;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::CorrectedSpan;
 use hyperverge_control_core::record::KnownIncident;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How many incidents of one step are read. A step has fewer checks than they would need.
 const INCIDENTS: i64 = 10_000;
@@ -16,9 +17,9 @@ const INCIDENTS: i64 = 10_000;
 /// The incidents that touch these spans, by monitor.
 pub async fn known_incidents(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     spans: &[Span],
-) -> Result<BTreeMap<Uuid, Vec<KnownIncident>>, StoreError> {
+) -> Result<BTreeMap<MonitorId, Vec<KnownIncident>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, subject_id text, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT l.monitor_id, i.id, i.started_at, i.flaps, i.cause,
             ROW_NUMBER() OVER (PARTITION BY l.monitor_id ORDER BY i.id) AS place,
@@ -51,10 +52,10 @@ pub async fn known_incidents(
 /// Gives an incident another span. Notifications that were made stay as they are.
 pub async fn correct(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: IncidentId,
     span: &CorrectedSpan,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const INCIDENT: &str = "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
             last_event = last_event + $6, details = $7
@@ -73,7 +74,11 @@ pub async fn correct(
 }
 
 /// Stores when the outage of a monitor's open incident ended, unless it is down again.
-pub async fn set_recovered(tx: &mut Tx, claimed: &Claimed, at: i64) -> Result<(), StoreError> {
+pub async fn set_recovered(
+    tx: &mut Tx,
+    claimed: &Claimed,
+    at: Timestamp,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE monitor_states SET recovered_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND verdict <> 'down'";
     tx.execute(SQL, params![claimed.organisation_id, claimed.monitor_id, at]).await.map(drop)

@@ -6,23 +6,24 @@ use crate::results::{self, Direction};
 use crate::{StoreError, Tx, series};
 use crate::{from_row, params};
 use hyperverge_control_core::history::{CountedSuccesses, History};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::Window;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::wire::MissedReason;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How many checks of a region one step reads at most. It needs about a quarter of them.
 const CHECKS: usize = 50_000;
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// Up to what time the online agents of each monitor have reported everything since its span began.
 /// That is the end of the span at most. Agents that were lost after `lost_after` count as online.
 pub async fn complete_through(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     spans: &[Span],
-    lost_after: i64,
-) -> Result<Vec<i64>, StoreError> {
+    lost_after: Timestamp,
+) -> Result<Vec<Timestamp>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint],
         "SELECT a.monitor_id, COALESCE(g.complete_through, a.assigned_at) AS through
         FROM listed l CROSS JOIN assignments a CROSS JOIN agents g
@@ -31,14 +32,19 @@ pub async fn complete_through(
             AND (a.ended_at IS NULL OR (+a.ended_at >= l.from_at AND g.complete_through < +a.ended_at))");
     let rows = tx.fetch_all(sql, params![organisation_id, listed_spans(spans), lost_after]).await?;
     let mut found = by_monitor(&rows, |row| row.get("through"))?;
-    let earliest =
-        |it: &Span| found.remove(&it.monitor_id).into_iter().flatten().fold(it.until, i64::min);
+    let earliest = |it: &Span| {
+        found.remove(&it.monitor_id).into_iter().flatten().fold(it.until, Timestamp::min)
+    };
     Ok(spans.iter().map(earliest).collect())
 }
 
 /// The beginning of the day of a monitor's oldest stored check, or of today. Results are deleted by
 /// whole days.
-pub async fn kept_from(tx: &mut Tx, claimed: &Claimed, now: i64) -> Result<i64, StoreError> {
+pub async fn kept_from(
+    tx: &mut Tx,
+    claimed: &Claimed,
+    now: Timestamp,
+) -> Result<Timestamp, StoreError> {
     const SQL: &str = "SELECT MIN(day) AS day FROM (
             SELECT (SELECT MIN(d.day) FROM segments d WHERE d.series = s.id) AS day FROM series s
                 WHERE s.organisation_id = $1 AND s.monitor_id = $2
@@ -51,15 +57,15 @@ pub async fn kept_from(tx: &mut Tx, claimed: &Claimed, now: i64) -> Result<i64, 
     let values = params![claimed.organisation_id, claimed.monitor_id, DATED_FROM_US];
     let row = tx.fetch_optional(SQL, values).await?;
     let day: Option<i64> = row.map_or(Ok(None), |row| row.get("day"))?;
-    Ok(day.unwrap_or(now.div_euclid(DAY_MS)) * DAY_MS)
+    Ok(Timestamp::UNIX_EPOCH + day.unwrap_or(now.div_euclid(DAY_MS)) * DAY_MS)
 }
 
 /// Everything that the record of each monitor's window depends on, except the revisions. Shortens
 /// a window that has too many checks.
 pub async fn inputs(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    windows: &mut [(Uuid, &mut Window)],
+    organisation_id: OrganisationId,
+    windows: &mut [(MonitorId, &mut Window)],
 ) -> Result<Vec<History>, StoreError> {
     let mut spans = Vec::new();
     for (monitor_id, Window { read, .. }) in windows.iter() {
@@ -74,7 +80,7 @@ pub async fn inputs(
     let all = series::of_monitors(tx, organisation_id, monitor_ids).await?;
     let mut ranges = Vec::new();
     for span in &spans {
-        let range = (span.from * 1_000).max(DATED_FROM_US)..=span.until * 1_000;
+        let range = span.from.to_micros().max(DATED_FROM_US)..=span.until.to_micros();
         ranges.extend(
             all.iter().filter(|it| it.monitor_id == span.monitor_id).map(|it| (it, range.clone())),
         );
@@ -86,9 +92,12 @@ pub async fn inputs(
     for ((monitor_id, window), history) in windows.iter_mut().zip(&mut found) {
         while let Some((series, checks)) = checks.next_if(|(it, _)| it.monitor_id == *monitor_id) {
             if let Some(last) = checks.get(CHECKS - 1) {
-                window.read.end = window.read.end.min(last.row.due_us / 1_000);
-                window.range.end =
-                    window.range.end.min(window.read.end).max(window.range.start + 1);
+                window.read.end = window.read.end.min(last.row.due_us.to_millis());
+                window.range.end = window
+                    .range
+                    .end
+                    .min(window.read.end)
+                    .max(window.range.start + TimeDelta::MILLISECOND);
             }
             let dated = checks.into_iter().filter(|check| !check.is_undated());
             history.arrivals.extend(dated.map(|check| history::arrival(series, check, true)));
@@ -101,9 +110,9 @@ pub async fn inputs(
 /// The successes that agents only counted. They arrived after they were due.
 async fn successes(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     spans: &[Span],
-) -> Result<BTreeMap<Uuid, Vec<CountedSuccesses>>, StoreError> {
+) -> Result<BTreeMap<MonitorId, Vec<CountedSuccesses>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "SELECT s.monitor_id, s.region_id, s.revision, s.first_slot, s.last_slot
         FROM listed l CROSS JOIN missed_slots s

@@ -8,30 +8,31 @@ use crate::limits::RECORD_BACKLOG;
 use crate::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::evaluation::Outdated;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{Cause, LATE_AFTER_MS, Mark};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// How long a new mark waits, ms. Other regions usually follow within this time.
-const WAIT_MS: i64 = 3_000;
+const WAIT_MS: TimeDelta = TimeDelta::from_secs(3);
 /// In a backlog, a monitor must not have changed for this long, ms. So one step covers all its regions.
-const SETTLED_MS: i64 = 15_000;
+const SETTLED_MS: TimeDelta = TimeDelta::from_secs(15);
 /// A mark that is due further in the future comes from before the clock was set back, ms.
-const LONGEST_WAIT_MS: i64 = 600_000;
+const LONGEST_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
 
 /// A mark that a task works on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Claimed {
-    pub organisation_id: Uuid,
-    pub monitor_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub monitor_id: MonitorId,
     pub mark: Mark,
 }
 
 impl Claimed {
     /// A time of this monitor.
-    pub fn span(&self, range: Range<i64>) -> Span {
+    pub fn span(&self, range: Range<Timestamp>) -> Span {
         let Self { organisation_id, monitor_id, .. } = *self;
         Span { organisation_id, monitor_id, from: range.start, until: range.end }
     }
@@ -41,7 +42,7 @@ impl Claimed {
 #[derive(Debug, Clone, Copy)]
 pub enum MarkReason<'a> {
     /// States have changed. The marks of these monitors are not due before their times, unless results were late.
-    Evaluation(&'a BTreeMap<Uuid, i64>),
+    Evaluation(&'a BTreeMap<MonitorId, Timestamp>),
     /// Results have arrived that are at least [`LATE_AFTER_MS`] old. So most batches of a backlog write nothing.
     Backlog,
 }
@@ -49,10 +50,10 @@ pub enum MarkReason<'a> {
 /// Marks the records of these monitors as outdated until `now`.
 pub async fn mark(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitors: &BTreeMap<Uuid, Outdated>,
+    organisation_id: OrganisationId,
+    monitors: &BTreeMap<MonitorId, Outdated>,
     reason: MarkReason<'_>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     if monitors.is_empty() {
         return Ok(());
@@ -76,7 +77,7 @@ pub async fn mark(
     let rows = monitors.iter().map(|(monitor_id, outdated)| {
         let cause = if outdated.is_late { Cause::Late } else { Cause::Change };
         let wait = waits.and_then(|it| it.get(monitor_id)).filter(|_| !outdated.is_late);
-        let due_at = wait.copied().unwrap_or(0).max(now + WAIT_MS);
+        let due_at = wait.copied().unwrap_or(Timestamp::UNIX_EPOCH).max(now + WAIT_MS);
         json!({ "monitor_id": listed_id(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from, "due_at": due_at })
     });
     let values = params![organisation_id, rows_text(rows), now, covered];
@@ -84,7 +85,7 @@ pub async fn mark(
 }
 
 /// Marks the records of all monitors, after no gateway was running since `from`.
-pub async fn mark_all(tx: &mut Tx, from: i64, now: i64) -> Result<(), StoreError> {
+pub async fn mark_all(tx: &mut Tx, from: Timestamp, now: Timestamp) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade,
             cause, from_at, until_at, marked_at, due_at, is_claimed)
         SELECT organisation_id, id, FALSE, 'late', $1, $2, $2, $3, FALSE FROM monitors
@@ -109,7 +110,7 @@ macro_rules! due {
 }
 
 /// Whether a mark is due, of an upgrade or of anything else.
-pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: i64) -> Result<bool, StoreError> {
+pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bool, StoreError> {
     let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, 1i64, SETTLED_MS, RECORD_BACKLOG];
     Ok(tx.fetch_optional(due!(""), values).await?.is_some())
 }
@@ -120,7 +121,7 @@ pub async fn claim(
     tx: &mut Tx,
     is_upgrade: bool,
     most: i64,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<Claimed>, StoreError> {
     let claim = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
         "UPDATE outdated_records SET is_claimed = TRUE WHERE is_upgrade = $2 AND NOT is_claimed

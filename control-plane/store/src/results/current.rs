@@ -4,9 +4,10 @@ use crate::history::outcome;
 use crate::states::phases;
 use crate::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::outcome::{Outcome, Phases};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The newest result of a monitor in a region.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,8 +15,8 @@ pub struct CurrentResult {
     pub region: String,
     /// The agent that has the monitor at present. Its predecessor may have made the check.
     pub assigned_agent: String,
-    pub started_us: i64,
-    pub ended_us: i64,
+    pub started_us: TimestampMicros,
+    pub ended_us: TimestampMicros,
     pub outcome: Outcome,
     pub reason: Option<String>,
     pub phases: Phases,
@@ -28,8 +29,8 @@ pub struct CurrentResult {
 
 impl CurrentResult {
     /// The sum of its phases, if it succeeded.
-    pub fn duration_us(&self) -> Option<i64> {
-        let duration = self.phases.total().as_micros() as i64;
+    pub fn duration_us(&self) -> Option<Micros> {
+        let duration = Micros::from_micros(self.phases.total().as_micros() as i64);
         matches!(self.outcome, Outcome::Ok | Outcome::Degraded).then_some(duration)
     }
 }
@@ -37,9 +38,9 @@ impl CurrentResult {
 /// The newest result of each region to which these monitors are assigned, by monitor and region.
 pub async fn current(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<(Uuid, Uuid), CurrentResult>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<(MonitorId, RegionId), CurrentResult>, StoreError> {
     // Take the result that was due last. Of confirmation checks, that is the last one to start.
     let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, g.name AS region,
             a.agent_id AS assigned_agent, c.reason,

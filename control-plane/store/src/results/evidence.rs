@@ -8,13 +8,14 @@ use crate::limits::{EVIDENCE_LEAD_MS, EVIDENCE_REACH_MS, EVIDENCE_RESULTS};
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::Track;
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use std::cmp::Reverse;
-use uuid::Uuid;
 
-const LEAD_US: i64 = EVIDENCE_LEAD_MS * 1_000;
-const REACH_US: i64 = EVIDENCE_REACH_MS * 1_000;
+const LEAD_US: Micros = EVIDENCE_LEAD_MS.to_micros();
+const REACH_US: Micros = EVIDENCE_REACH_MS.to_micros();
 
 /// Two checks of an incident's monitor.
 #[derive(Debug)]
@@ -27,7 +28,7 @@ pub struct Evidence {
 /// `None` if the incident is not about failed checks, or if they are deleted.
 pub async fn evidence(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     incident: &Incident,
 ) -> Result<Option<Evidence>, StoreError> {
     let monitor_id = incident.monitor_id().filter(|_| incident.track != Track::Certificate);
@@ -37,7 +38,7 @@ pub async fn evidence(
         Some(at) => at,
         None => tx.now().await?,
     };
-    let (start, end) = (incident.started_at * 1_000, ended_at * 1_000);
+    let (start, end) = (incident.started_at.to_micros(), ended_at.to_micros());
     let mut failures = failures(tx, &all, incident.verdict, (start, end)).await?;
     // The best comes last.
     failures.sort_by_key(|one| {
@@ -63,7 +64,7 @@ async fn failures(
     tx: &mut Tx,
     all: &[Series],
     verdict: Verdict,
-    (start, end): (i64, i64),
+    (start, end): (TimestampMicros, TimestampMicros),
 ) -> Result<Vec<StoredResult>, StoreError> {
     let degraded = matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
     let outcomes = Outcomes::of(degraded.into_iter().chain([Outcome::Fail]));
@@ -84,9 +85,9 @@ async fn next_successes(
     tx: &mut Tx,
     all: &[Series],
     failed: &StoredResult,
-    end: i64,
+    end: TimestampMicros,
 ) -> Result<Vec<StoredResult>, StoreError> {
-    let range = failed.due_us..=(end - 1).min(failed.due_us + REACH_US);
+    let range = failed.due_us..=(end - Micros::MICROSECOND).min(failed.due_us + REACH_US);
     let next = Selection::all(range, Direction::OldestFirst, 1);
     let mut found = results(tx, all, &next).await?;
     found.retain(|one| one.region != failed.region && one.outcome == i64::from(Outcome::Ok as i32));
@@ -100,7 +101,7 @@ async fn last_success(
     failed: &StoredResult,
 ) -> Result<Option<StoredResult>, StoreError> {
     let last = Selection {
-        range: failed.due_us - REACH_US..=failed.due_us - 1,
+        range: failed.due_us - REACH_US..=failed.due_us - Micros::MICROSECOND,
         outcomes: Outcomes::of([Outcome::Ok]),
         direction: Direction::NewestFirst,
         most: 1,

@@ -5,7 +5,9 @@ use crate::latency::bands;
 use crate::params;
 use crate::{StoreError, Tx, TxKind, listed_id, rows_text, series};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::latency::is_unusual;
+use hyperverge_control_core::time::TimeDelta;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use uuid::Uuid;
@@ -16,9 +18,9 @@ pub(crate) struct NewCheck<'a> {
     pub(crate) series: i64,
     pub(crate) agent: i64,
     pub(crate) burst_index: i64,
-    pub(crate) burst_id: Option<Uuid>,
-    pub(crate) arrival_ms: i64,
-    pub(crate) behind_ms: Option<i64>,
+    pub(crate) burst_id: Option<ConfirmationId>,
+    pub(crate) arrival_ms: TimeDelta,
+    pub(crate) behind_ms: Option<TimeDelta>,
     pub(crate) row: &'a NewResult,
 }
 
@@ -33,7 +35,7 @@ pub async fn insert_all(
     batches: &[(&Origin, &[NewResult])],
 ) -> Result<Vec<u64>, StoreError> {
     let place = |origin: &Origin| (origin.organisation_id, origin.region_id);
-    let mut monitors: BTreeMap<_, BTreeSet<Uuid>> = BTreeMap::new();
+    let mut monitors: BTreeMap<_, BTreeSet<MonitorId>> = BTreeMap::new();
     for (origin, rows) in batches.iter().filter(|(_, rows)| !rows.is_empty()) {
         monitors.entry(place(origin)).or_default().extend(rows.iter().map(|row| row.monitor_id));
     }
@@ -58,11 +60,11 @@ pub async fn insert_all(
                 series: known.id,
                 agent,
                 burst_index: match origin.undated {
-                    true => undated_index(row.burst_id),
+                    true => undated_index(row.burst_id.as_uuid()),
                     false => row.burst_index,
                 },
                 burst_id: (!row.burst_id.is_nil()).then_some(row.burst_id),
-                arrival_ms: origin.received_at - row.due_us.div_euclid(1_000),
+                arrival_ms: origin.received_at - row.due_us.floor_millis(),
                 behind_ms: origin.complete_through.map(|through| origin.received_at - through),
                 row,
             });

@@ -26,7 +26,8 @@ mod span;
 mod spans;
 mod timings;
 
-use uuid::Uuid;
+use hyperverge_control_core::ids::{OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 
 pub use current::{CurrentResult, current};
 pub use evidence::{Evidence, evidence};
@@ -47,11 +48,11 @@ pub use timings::{timings, timings_from};
 /// batch.
 #[derive(Debug, Clone)]
 pub struct Origin {
-    pub organisation_id: Uuid,
-    pub region_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub region_id: RegionId,
     pub agent_id: String,
     pub undated: bool,
-    pub received_at: i64,
+    pub received_at: Timestamp,
     /// The agent had reported everything up to this time, if the batch says so.
-    pub complete_through: Option<i64>,
+    pub complete_through: Option<Timestamp>,
 }

@@ -3,18 +3,19 @@
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::correlation::Newest;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::TimestampMicros;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The newest slot with a regular check, and when the newest check of any kind started. By monitor
 /// and revision, for the present revisions in this region. They show whether a failure arrived in
 /// order.
 pub async fn newest(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<(Uuid, i64), Newest>, StoreError> {
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<(MonitorId, i64), Newest>, StoreError> {
     // If there are only confirmation checks, read those.
     let sql = crate::among!(tx, "SELECT s.monitor_id, c.revision, c.slot, c.burst_index,
             c.due_us + c.late_us AS started_us
@@ -28,12 +29,12 @@ pub async fn newest(
         WHERE s.organisation_id = $1 AND s.region_id = $2 AND a.ended_at IS NULL
             AND c.burst_index >= 0 AND s.monitor_id ", uuids "$3", "");
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
-    let mut found: BTreeMap<(Uuid, i64), Newest> = BTreeMap::new();
+    let mut found: BTreeMap<(MonitorId, i64), Newest> = BTreeMap::new();
     for row in &rows {
         let of_confirmation = row.get::<i64>("burst_index")? > 0;
         // The slot of a confirmation check may still get its regular check.
         let slot = row.get::<i64>("slot")? - i64::from(of_confirmation);
-        let started_at = row.get::<i64>("started_us")? / 1_000;
+        let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);
         let newest = found.entry(key).or_insert(Newest { slot, started_at });
         if !of_confirmation {

@@ -8,10 +8,11 @@ use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::history::Through;
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
+use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use std::ops::{Range, RangeInclusive};
-use uuid::Uuid;
 
 macro_rules! select {
     ($where:literal) => {
@@ -29,7 +30,7 @@ macro_rules! select {
 pub(crate) async fn old(
     tx: &mut Tx,
     series: &Series,
-    range: &RangeInclusive<i64>,
+    range: &RangeInclusive<TimestampMicros>,
     direction: Direction,
     most: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
@@ -67,18 +68,20 @@ pub(super) async fn selected_old(
 }
 
 /// Organisation, monitor and region of the first result that is left.
-pub(crate) async fn next(tx: &mut Tx) -> Result<Option<[Uuid; 3]>, StoreError> {
+pub(crate) async fn next(
+    tx: &mut Tx,
+) -> Result<Option<(OrganisationId, MonitorId, RegionId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id, region_id FROM results
         ORDER BY organisation_id, monitor_id, region_id LIMIT 1";
     let row = tx.fetch_optional(SQL, params![]).await?;
-    row.map(|row| Ok([row.get("organisation_id")?, row.get("monitor_id")?, row.get("region_id")?]))
+    row.map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?, row.get("region_id")?)))
         .transpose()
 }
 
 /// The first `most` results of a series in the order of revisions and slots.
 pub(crate) async fn first(
     tx: &mut Tx,
-    [organisation_id, monitor_id, region_id]: [Uuid; 3],
+    (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),
     most: i64,
 ) -> Result<Vec<StoredCheck>, StoreError> {
     let sql = select!("ORDER BY r.revision, r.slot, r.burst_id, r.burst_index LIMIT $4");
@@ -89,7 +92,7 @@ pub(crate) async fn first(
 /// Deletes the results of a series up to a slot of a revision. Returns how many there were.
 pub(crate) async fn remove(
     tx: &mut Tx,
-    [organisation_id, monitor_id, region_id]: [Uuid; 3],
+    (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),
     (revision, slot): (i64, i64),
 ) -> Result<u64, StoreError> {
     const SQL: &str = "DELETE FROM results WHERE organisation_id = $1 AND monitor_id = $2
@@ -101,10 +104,10 @@ pub(crate) async fn remove(
 /// The times in which a monitor had results, without gaps longer than `gap_ms`.
 pub async fn watched(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    gap_ms: i64,
-) -> Result<Vec<Range<i64>>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    gap_ms: TimeDelta,
+) -> Result<Vec<Range<Timestamp>>, StoreError> {
     const SQL: &str = "SELECT due_us, earlier FROM (SELECT due_us,
                 LAG(due_us) OVER (ORDER BY due_us) AS earlier FROM results
             WHERE organisation_id = $1 AND monitor_id = $2 AND due_us >= $3
@@ -112,16 +115,16 @@ pub async fn watched(
             WHERE organisation_id = $1 AND monitor_id = $2 AND due_us >= $3) AS times
         WHERE earlier IS NULL OR due_us IS NULL OR due_us - earlier > $4
         ORDER BY COALESCE(due_us, earlier + 1)";
-    let values = params![organisation_id, monitor_id, DATED_FROM_US, gap_ms * 1_000];
-    let mut watched: Vec<Range<i64>> = Vec::new();
+    let values = params![organisation_id, monitor_id, DATED_FROM_US, gap_ms.to_micros()];
+    let mut watched: Vec<Range<Timestamp>> = Vec::new();
     for row in &tx.fetch_all(SQL, values).await? {
         if let (Some(last), Some(earlier)) =
-            (watched.last_mut(), row.get::<Option<i64>>("earlier")?)
+            (watched.last_mut(), row.get::<Option<TimestampMicros>>("earlier")?)
         {
-            last.end = earlier / 1_000 + gap_ms;
+            last.end = earlier.to_millis() + gap_ms;
         }
-        if let Some(due_us) = row.get::<Option<i64>>("due_us")? {
-            watched.push(due_us / 1_000..due_us / 1_000);
+        if let Some(due_us) = row.get::<Option<TimestampMicros>>("due_us")? {
+            watched.push(due_us.to_millis()..due_us.to_millis());
         }
     }
     Ok(watched)
@@ -133,7 +136,7 @@ fn check(row: &Row) -> Result<StoredCheck, StoreError> {
         (Some(_), None) => Through::Unsaid,
         (Some(_), Some(through)) => Through::Said(through),
     };
-    let burst_id: Uuid = row.get("burst_id")?;
+    let burst_id: ConfirmationId = row.get("burst_id")?;
     Ok(StoredCheck {
         agent_id: row.get("agent_id")?,
         received_at: row.get("received_at")?,
@@ -144,7 +147,7 @@ fn check(row: &Row) -> Result<StoredCheck, StoreError> {
             slot: row.get("slot")?,
             burst_id,
             burst_index: match row.get("undated")? {
-                true => undated_index(burst_id),
+                true => undated_index(burst_id.as_uuid()),
                 false => row.get("burst_index")?,
             },
             due_us: row.get("due_us")?,

@@ -4,15 +4,16 @@ use super::span::{Selection, selected};
 use super::{Direction, Outcomes};
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::outcome::Phases;
 use hyperverge_protocol::wire;
 use prost::Message;
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// More results than may be due at the same time in a region.
 const SAME_TIME: usize = 16;
@@ -25,9 +26,9 @@ pub struct StoredResult {
     pub revision: i64,
     pub slot: i64,
     pub burst_index: i64,
-    pub due_us: i64,
-    pub started_us: i64,
-    pub ended_us: i64,
+    pub due_us: TimestampMicros,
+    pub started_us: TimestampMicros,
+    pub ended_us: TimestampMicros,
     /// Wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
@@ -57,16 +58,21 @@ impl StoredResult {
 /// The position of a result in a monitor's history, newest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    pub due_us: i64,
-    pub region_id: Uuid,
-    pub burst_id: Uuid,
+    pub due_us: TimestampMicros,
+    pub region_id: RegionId,
+    pub burst_id: ConfirmationId,
     pub burst_index: i64,
 }
 
 impl Position {
     /// The position before which all results come that were due at `due_us` or earlier.
-    pub(super) fn after_all_at(due_us: i64) -> Self {
-        Self { due_us, region_id: Uuid::max(), burst_id: Uuid::max(), burst_index: i64::MAX }
+    pub(super) fn after_all_at(due_us: TimestampMicros) -> Self {
+        Self {
+            due_us,
+            region_id: RegionId::max(),
+            burst_id: ConfirmationId::max(),
+            burst_index: i64::MAX,
+        }
     }
 }
 
@@ -75,30 +81,30 @@ impl Position {
 pub struct Filter<'a> {
     pub region: Option<&'a str>,
     pub outcomes: Outcomes,
-    pub due_us: RangeInclusive<i64>,
+    pub due_us: RangeInclusive<TimestampMicros>,
 }
 
 /// A page of a monitor's results before `before`, the newest first. `region` limits it to one
 /// region.
 pub async fn page(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     region: Option<&str>,
     before: Option<Position>,
     limit: i64,
 ) -> Result<Vec<StoredResult>, StoreError> {
     let limit = usize::try_from(limit).unwrap_or(0);
-    let newest = before.map_or(i64::MAX, |before| before.due_us);
-    let filter = Filter { region, outcomes: Outcomes::ALL, due_us: i64::MIN..=newest };
+    let newest = before.map_or(TimestampMicros::MAX, |before| before.due_us);
+    let filter = Filter { region, outcomes: Outcomes::ALL, due_us: TimestampMicros::MIN..=newest };
     filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
 }
 
 /// Like [`page`]. The range of `filter` must end at `before` at the latest.
 pub(super) async fn filtered_page(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     filter: &Filter<'_>,
     before: Option<Position>,
     limit: usize,
@@ -129,8 +135,14 @@ pub(super) fn read(series: &Series, check: StoredCheck) -> StoredResult {
 }
 
 /// Converts a check that an agent made in the region.
-pub fn seen((region_id, region): (Uuid, String), agent_id: String, row: NewResult) -> StoredResult {
-    let phase = |us: Option<i64>| us.map(|us| Duration::from_micros(us.max(0).unsigned_abs()));
+pub fn seen(
+    (region_id, region): (RegionId, String),
+    agent_id: String,
+    row: NewResult,
+) -> StoredResult {
+    let phase = |us: Option<Micros>| {
+        us.map(|us| Duration::from_micros(us.as_micros().max(0).unsigned_abs()))
+    };
     StoredResult {
         region,
         agent_id,

@@ -7,31 +7,32 @@ use crate::params;
 use crate::series::Series;
 use crate::{Dialect, StoreError, Tx, gather, gathered};
 use hyperverge_control_core::history::Through;
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
+use hyperverge_control_core::time::{Micros, TimeDelta, TimestampMicros};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use uuid::Uuid;
 
 /// A row, with its columns in the order of the query.
 #[derive(Deserialize)]
 struct CheckRow {
     series: i64,
-    due_us: i64,
-    late_us: i64,
-    total_us: i64,
+    due_us: TimestampMicros,
+    late_us: Micros,
+    total_us: Micros,
     revision: i64,
     burst_index: i64,
     slot: i64,
     outcome: i64,
-    arrival_ms: i64,
-    behind_ms: Option<i64>,
-    resolve_us: Option<i64>,
-    connect_us: Option<i64>,
-    tls_us: Option<i64>,
-    processing_us: Option<i64>,
-    transfer_us: Option<i64>,
+    arrival_ms: TimeDelta,
+    behind_ms: Option<TimeDelta>,
+    resolve_us: Option<Micros>,
+    connect_us: Option<Micros>,
+    tls_us: Option<Micros>,
+    processing_us: Option<Micros>,
+    transfer_us: Option<Micros>,
     address: Option<String>,
     status: Option<i64>,
     body_bytes: i64,
@@ -103,7 +104,7 @@ pub(super) async fn all_recent(
 pub(crate) async fn recent(
     tx: &mut Tx,
     series: &Series,
-    range: &RangeInclusive<i64>,
+    range: &RangeInclusive<TimestampMicros>,
     direction: Direction,
     most: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
@@ -134,11 +135,11 @@ pub(super) async fn selected_recent(
 }
 
 impl CheckRow {
-    fn check(self, monitor_id: Uuid) -> Result<StoredCheck, StoreError> {
+    fn check(self, monitor_id: MonitorId) -> Result<StoredCheck, StoreError> {
         let started_us = self.due_us + self.late_us;
-        let received_at = self.due_us.div_euclid(1_000) + self.arrival_ms;
+        let received_at = self.due_us.floor_millis() + self.arrival_ms;
         let burst_id = self.burst_id.filter(|digits| !digits.is_empty());
-        let burst_id = burst_id.map_or(Ok(Uuid::nil()), |digits| digits.parse());
+        let burst_id = burst_id.map_or(Ok(ConfirmationId::nil()), |digits| digits.parse());
         Ok(StoredCheck {
             agent_id: self.agent_id,
             received_at,

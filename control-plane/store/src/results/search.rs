@@ -9,9 +9,10 @@ use crate::limits::{SEARCHED_DAYS, SEARCHED_RESULTS};
 use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::series::{DAY_US, day_of};
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use std::ops::RangeInclusive;
-use uuid::Uuid;
 
 /// A page of a search.
 #[derive(Debug)]
@@ -25,13 +26,14 @@ pub struct Found {
 /// At most `limit` results before `before` that match `filter`.
 pub async fn search(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     mut filter: Filter<'_>,
     before: Option<Position>,
     limit: usize,
 ) -> Result<Found, StoreError> {
-    let newest = before.map_or(i64::MAX, |before| before.due_us).min(*filter.due_us.end());
+    let newest =
+        before.map_or(TimestampMicros::MAX, |before| before.due_us).min(*filter.due_us.end());
     filter.due_us = *filter.due_us.start()..=newest;
     let mut stop = None;
     if filter.outcomes != Outcomes::ALL {
@@ -46,7 +48,7 @@ pub async fn search(
     results.truncate(limit);
     let next = match has_more {
         true => results.last().map(|result| result.position),
-        false => stop.map(|due_us| Position::after_all_at(due_us - 1)),
+        false => stop.map(|due_us| Position::after_all_at(due_us - Micros::MICROSECOND)),
     };
     Ok(Found { results, next })
 }
@@ -56,8 +58,8 @@ pub async fn search(
 async fn packed_stop(
     tx: &mut Tx,
     all: &[Series],
-    range: &RangeInclusive<i64>,
-) -> Result<Option<i64>, StoreError> {
+    range: &RangeInclusive<TimestampMicros>,
+) -> Result<Option<TimestampMicros>, StoreError> {
     const SQL: &str = "SELECT day, checks FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day DESC LIMIT $4";
     let (first, last) = (day_of(*range.start()), day_of(*range.end()));
@@ -74,7 +76,7 @@ async fn packed_stop(
         searched_days += 1;
         searched_results += checks;
         if older < day && (searched_days >= SEARCHED_DAYS || searched_results >= SEARCHED_RESULTS) {
-            return Ok(Some(day * DAY_US));
+            return Ok(Some(TimestampMicros::UNIX_EPOCH + day * DAY_US));
         }
     }
     Ok(None)
@@ -84,8 +86,8 @@ async fn packed_stop(
 async fn recent_stop(
     tx: &mut Tx,
     all: &[Series],
-    range: &RangeInclusive<i64>,
-) -> Result<Option<i64>, StoreError> {
+    range: &RangeInclusive<TimestampMicros>,
+) -> Result<Option<TimestampMicros>, StoreError> {
     const SQL: &str = "SELECT due_us FROM checks
         WHERE series = $1 AND due_us BETWEEN $2 AND $3 ORDER BY due_us DESC LIMIT 1 OFFSET $4";
     let each = SEARCHED_RESULTS / i64::try_from(all.len().max(1)).unwrap_or(1);
@@ -93,7 +95,7 @@ async fn recent_stop(
     for series in all {
         let values = params![series.id, *range.start(), *range.end(), each];
         let row = tx.fetch_optional(SQL, values).await?;
-        stop = stop.max(row.map(|row| row.get::<i64>("due_us")).transpose()?);
+        stop = stop.max(row.map(|row| row.get::<TimestampMicros>("due_us")).transpose()?);
     }
     Ok(stop)
 }

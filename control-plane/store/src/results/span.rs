@@ -6,9 +6,10 @@ use super::recent::selected_recent;
 use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx, segments};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::series::{StoredCheck, day_of};
+use hyperverge_control_core::time::TimestampMicros;
 use std::ops::RangeInclusive;
-use uuid::Uuid;
 
 /// From which end to read results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +21,7 @@ pub enum Direction {
 /// The first `most` results with these outcomes that were due in `range` (µs).
 #[derive(Debug)]
 pub(super) struct Selection {
-    pub(super) range: RangeInclusive<i64>,
+    pub(super) range: RangeInclusive<TimestampMicros>,
     pub(super) outcomes: Outcomes,
     pub(super) direction: Direction,
     pub(super) most: usize,
@@ -28,7 +29,11 @@ pub(super) struct Selection {
 
 impl Selection {
     /// Results with any outcome.
-    pub(super) fn all(range: RangeInclusive<i64>, direction: Direction, most: usize) -> Self {
+    pub(super) fn all(
+        range: RangeInclusive<TimestampMicros>,
+        direction: Direction,
+        most: usize,
+    ) -> Self {
         Self { range, outcomes: Outcomes::ALL, direction, most }
     }
 
@@ -50,7 +55,7 @@ impl Selection {
 pub async fn span(
     tx: &mut Tx,
     series: &Series,
-    range: RangeInclusive<i64>,
+    range: RangeInclusive<TimestampMicros>,
     direction: Direction,
     most: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
@@ -64,7 +69,11 @@ pub async fn latest(
     series: &Series,
     most: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let selection = Selection::all(0..=i64::MAX, Direction::NewestFirst, most);
+    let selection = Selection::all(
+        TimestampMicros::UNIX_EPOCH..=TimestampMicros::MAX,
+        Direction::NewestFirst,
+        most,
+    );
     let mut found = selected_recent(tx, series, &selection).await?;
     if found.len() < most {
         found = selected(tx, series, &selection).await?;
@@ -119,9 +128,9 @@ pub(super) async fn packed(
 /// How many results of a monitor were due in `range` (µs).
 pub async fn count(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    range: &RangeInclusive<i64>,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    range: &RangeInclusive<TimestampMicros>,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT (SELECT COUNT(*) FROM series s
                 JOIN checks c ON c.series = s.id AND c.due_us BETWEEN $3 AND $4

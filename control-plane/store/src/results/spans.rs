@@ -6,12 +6,13 @@ use crate::params;
 use crate::series::Series;
 use crate::{StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::series::{StoredCheck, day_of};
+use hyperverge_control_core::time::TimestampMicros;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// A series, and when its results were due, µs.
-pub type SeriesRange<'a> = (&'a Series, RangeInclusive<i64>);
+pub type SeriesRange<'a> = (&'a Series, RangeInclusive<TimestampMicros>);
 
 /// A range with more rows is read alone.
 const SHARED_ROWS: i64 = 200;

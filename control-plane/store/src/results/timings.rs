@@ -3,13 +3,25 @@
 use super::NewResult;
 use crate::params;
 use crate::{Dialect, StoreError, Tx, gather, gathered, rows_text};
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-type Optional = Option<i64>;
-type TimingRow =
-    (i64, i64, i64, i64, Optional, Optional, Optional, Optional, Optional, Optional, i64);
+type Optional = Option<Micros>;
+type TimingRow = (
+    TimestampMicros,
+    i64,
+    i64,
+    Micros,
+    Optional,
+    Optional,
+    Optional,
+    Optional,
+    Optional,
+    Option<i64>,
+    i64,
+);
 
 macro_rules! select {
     ($tx:expr, $from:literal) => {
@@ -29,7 +41,7 @@ macro_rules! select {
 pub async fn timings(
     tx: &mut Tx,
     series: i64,
-    range: &RangeInclusive<i64>,
+    range: &RangeInclusive<TimestampMicros>,
 ) -> Result<Vec<NewResult>, StoreError> {
     let sql = select!(
         tx,
@@ -44,7 +56,7 @@ pub async fn timings(
 /// Like [`timings`], for each of these series from its own time on. The answer has all of them.
 pub async fn timings_from(
     tx: &mut Tx,
-    from_us: BTreeMap<i64, i64>,
+    from_us: BTreeMap<i64, TimestampMicros>,
 ) -> Result<BTreeMap<i64, Vec<NewResult>>, StoreError> {
     let mut found: BTreeMap<i64, Vec<NewResult>> =
         from_us.keys().map(|id| (*id, Vec::new())).collect();
@@ -72,7 +84,7 @@ fn result(row: TimingRow) -> NewResult {
         due_us: row.0,
         revision: row.1,
         outcome: row.2,
-        ended_us: row.3,
+        ended_us: TimestampMicros::UNIX_EPOCH + row.3,
         resolve_us: row.4,
         connect_us: row.5,
         tls_us: row.6,

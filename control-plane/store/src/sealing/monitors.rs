@@ -5,16 +5,16 @@ use crate::assignments::sealed_part_place;
 use crate::params;
 use crate::{Row, StoreError, Tx, json_text, specs};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 pub(super) async fn present(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     const READ: &str = "SELECT organisation_id, id, open_spec, sealed_spec FROM monitors
         WHERE (organisation_id, id) > ($1, $2) ORDER BY organisation_id, id LIMIT $3";
     const WRITE: &str = "UPDATE monitors SET open_spec = $3, sealed_spec = $4
         WHERE organisation_id = $1 AND id = $2";
-    let (mut after, mut sealed) = ((Uuid::nil(), Uuid::nil()), 0);
+    let (mut after, mut sealed) = ((OrganisationId::nil(), MonitorId::nil()), 0);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1, ROWS]).await?;
         for row in &rows {
@@ -46,7 +46,7 @@ pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
                 WHERE a.organisation_id = monitor_revisions.organisation_id
                     AND a.monitor_id = monitor_revisions.monitor_id
                     AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)";
-    let (mut after, mut sealed) = ((Uuid::nil(), Uuid::nil(), 0i64), 0);
+    let (mut after, mut sealed) = ((OrganisationId::nil(), MonitorId::nil(), 0i64), 0);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1, after.2, ROWS]).await?;
         for row in &rows {
@@ -66,8 +66,8 @@ pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
 /// encrypted one keeps its exact bytes, so that agents' sets do not change.
 fn split(
     keys: &Keys,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     row: &Row,
 ) -> Result<Option<(String, Vec<u8>)>, StoreError> {
     let Ok(spec) = specs::read(row) else { return Ok(None) };
@@ -91,7 +91,7 @@ pub(super) async fn parts(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
         ORDER BY organisation_id, agent_id, part LIMIT $4";
     const WRITE: &str = "UPDATE assignment_set_parts SET sealed_payload = $4
         WHERE organisation_id = $1 AND agent_id = $2 AND part = $3";
-    let (mut after, mut sealed) = ((Uuid::nil(), String::new(), 0i64), 0);
+    let (mut after, mut sealed) = ((OrganisationId::nil(), String::new(), 0i64), 0);
     loop {
         // One part can have a megabyte.
         let rows = tx.fetch_all(READ, params![after.0, &after.1, after.2, 16i64]).await?;

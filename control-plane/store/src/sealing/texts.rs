@@ -4,6 +4,7 @@ use super::ROWS;
 use super::results::Redact;
 use crate::params;
 use crate::{StoreError, Tx};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::secrets::{redact_steps, redact_target};
 use hyperverge_protocol::probes::flow::FlowStep;
 use serde_json::Value;
@@ -108,7 +109,7 @@ async fn change(
     column: Column,
     redact: impl Fn(&str) -> Option<String>,
 ) -> Result<u64, StoreError> {
-    let (mut after, mut changed) = ((Uuid::nil(), Uuid::nil()), 0);
+    let (mut after, mut changed) = ((OrganisationId::nil(), Uuid::nil()), 0);
     loop {
         let rows = tx.fetch_all(column.read, params![after.0, after.1, ROWS]).await?;
         for row in &rows {

@@ -7,26 +7,31 @@ use crate::limits::{BEHIND_AFTER_MS, BEHIND_AT_MOST_MS};
 use crate::monitors::Monitor;
 use crate::{Row, StoreError, Tx, params};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// How far the results of the slowest agent that is not offline are behind, ms. `None` asks for all organisations.
 ///
 /// An agent whose heartbeats are late counts too: they wait for the same database as its results.
-pub async fn lag(tx: &mut Tx, organisation_id: Option<Uuid>, now: i64) -> Result<i64, StoreError> {
+pub async fn lag(
+    tx: &mut Tx,
+    organisation_id: Option<OrganisationId>,
+    now: Timestamp,
+) -> Result<TimeDelta, StoreError> {
     const SQL: &str = "SELECT MIN(complete_through) AS through FROM agents
         WHERE ($1 OR organisation_id = $2) AND state = 'enrolled' AND lost_at IS NULL AND last_heartbeat_at > $3";
     let (is_all, id) = (organisation_id.is_none(), organisation_id.unwrap_or_default());
     let row = tx.fetch_optional(SQL, params![is_all, id, now - BEHIND_AT_MOST_MS]).await?;
-    let through: Option<i64> = row.map_or(Ok(None), |row| row.get("through"))?;
-    Ok(through.map_or(0, |through| (now - through).max(0)))
+    let through: Option<Timestamp> = row.map_or(Ok(None), |row| row.get("through"))?;
+    Ok(through.map_or(TimeDelta::ZERO, |through| (now - through).max(TimeDelta::ZERO)))
 }
 
 /// The monitors whose agents are all behind by three intervals, and by at least [`BEHIND_AFTER_MS`].
 #[derive(Debug, Default)]
 pub struct Behind {
     /// Since when that is so.
-    since: BTreeMap<Uuid, i64>,
+    since: BTreeMap<MonitorId, Timestamp>,
 }
 
 macro_rules! behind {
@@ -46,8 +51,8 @@ impl Behind {
     /// Looks at these monitors, or at all. It takes one small query unless an agent is behind.
     pub async fn read(
         tx: &mut Tx,
-        organisation_id: Uuid,
-        among: Option<&[Uuid]>,
+        organisation_id: OrganisationId,
+        among: Option<&[MonitorId]>,
     ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
         if lag(tx, Some(organisation_id), now).await? <= BEHIND_AFTER_MS {
@@ -68,12 +73,16 @@ impl Behind {
         self.since.is_empty()
     }
 
-    pub(super) fn monitor_ids(&self) -> Vec<Uuid> {
+    pub(super) fn monitor_ids(&self) -> Vec<MonitorId> {
         self.since.keys().copied().collect()
     }
 
     /// The verdict to show for a stored one, and since when it holds.
-    pub fn shown(&self, monitor_id: Uuid, (verdict, since): (Verdict, i64)) -> (Verdict, i64) {
+    pub fn shown(
+        &self,
+        monitor_id: MonitorId,
+        (verdict, since): (Verdict, Timestamp),
+    ) -> (Verdict, Timestamp) {
         match self.since.get(&monitor_id).filter(|_| verdict == Verdict::Up) {
             Some(behind_since) => (Verdict::Unknown, since.max(*behind_since)),
             None => (verdict, since),
@@ -84,9 +93,9 @@ impl Behind {
 /// Like [`verdicts()`], for people.
 pub async fn shown_verdicts(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-) -> Result<BTreeMap<Uuid, MonitorState>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+) -> Result<BTreeMap<MonitorId, MonitorState>, StoreError> {
     let behind = Behind::read(tx, organisation_id, Some(monitor_ids)).await?;
     let mut states = verdicts(tx, organisation_id, monitor_ids.to_vec()).await?;
     for (id, state) in &mut states {
@@ -98,13 +107,17 @@ pub async fn shown_verdicts(
 /// Gives monitors the verdict that people see.
 pub async fn show(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     monitors: &mut [Monitor],
 ) -> Result<(), StoreError> {
-    let ids: Vec<Uuid> = monitors.iter().map(|monitor| monitor.id).collect();
+    let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.id).collect();
     let behind = Behind::read(tx, organisation_id, Some(&ids)).await?;
     for monitor in monitors.iter_mut().filter(|it| it.verdict == Verdict::Up.as_str()) {
-        behind.shown(monitor.id, (Verdict::Up, 0)).0.as_str().clone_into(&mut monitor.verdict);
+        behind
+            .shown(monitor.id, (Verdict::Up, Timestamp::UNIX_EPOCH))
+            .0
+            .as_str()
+            .clone_into(&mut monitor.verdict);
     }
     Ok(())
 }

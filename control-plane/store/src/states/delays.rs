@@ -3,15 +3,16 @@
 use crate::params;
 use crate::{StoreError, Tx, presence};
 use hyperverge_control_core::evaluation::ARRIVING_MS;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::liveness::listening_since;
 use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Whether results wait for the database, because an agent of any organisation is sending a backlog.
 /// Work that can wait leaves the time to them. A lag alone may come from one slow check.
-pub async fn is_catching_up(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+pub async fn is_catching_up(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str =
         "SELECT 1 AS n FROM agents g WHERE g.state = 'enrolled' AND g.complete_through < $1
         AND $1 < (SELECT b.received_at FROM agent_batches b
@@ -25,9 +26,9 @@ pub async fn is_catching_up(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
 /// last sent a part of its backlog, whichever is later.
 pub async fn delayed_until(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
     let mut found = BTreeMap::new();
     if monitor_ids.is_empty() {
         return Ok(found);
@@ -51,7 +52,7 @@ pub async fn delayed_until(
     let lane = i64::from(i32::from(Lane::Backlog));
     let values = params![organisation_id, lane, LATE_AFTER_MS, monitor_ids];
     for row in &tx.fetch_all(sql, values).await? {
-        let at = row.get::<i64>("at")?.min(now);
+        let at = row.get::<Timestamp>("at")?.min(now);
         let until = found.entry(row.get("monitor_id")?).or_insert(at);
         *until = at.max(*until);
     }

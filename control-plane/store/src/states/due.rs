@@ -3,10 +3,11 @@
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::evaluation::LONGEST_UNCHANGED_MS;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::ops::RangeInclusive;
-use uuid::Uuid;
 
 /// Those of these monitors that successes in `region_id` may still change: the region has a row, or
 /// the verdict is not steadily up.
@@ -15,11 +16,11 @@ use uuid::Uuid;
 /// each success would keep it from catching up. [`due_for_evaluation`] finds those of other agents.
 pub async fn unsteady(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    now: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    monitor_ids: Vec<MonitorId>,
+    now: Timestamp,
+) -> Result<Vec<MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.monitor_id FROM monitor_states m
         WHERE m.organisation_id = $1
             AND ((m.verdict <> 'up' AND (m.verdict <> 'unknown' OR NOT EXISTS (SELECT 1 FROM agents g
@@ -49,11 +50,11 @@ pub async fn unsteady(
 /// Neither is one that time does not change yet ([`super::Outlook`]), unless one of its agents is late.
 pub async fn due_for_evaluation(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    fresh: RangeInclusive<i64>,
-    (after, last): (Uuid, Uuid),
+    organisation_id: OrganisationId,
+    fresh: RangeInclusive<Timestamp>,
+    (after, last): (MonitorId, MonitorId),
     limit: i64,
-) -> Result<Vec<Uuid>, StoreError> {
+) -> Result<Vec<MonitorId>, StoreError> {
     // Without CROSS, SQLite would read every assignment. With EXISTS in the second part, so could PostgreSQL.
     const SQL: &str = "SELECT monitor_id FROM (SELECT m.monitor_id FROM monitor_states m
             WHERE m.organisation_id = $1 AND m.monitor_id > $4 AND m.monitor_id <= $8 AND CASE
@@ -93,10 +94,10 @@ pub async fn due_for_evaluation(
 /// The id of the last of `count` monitors after the id `after`, unless there are fewer.
 pub async fn nth_after(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    after: Uuid,
+    organisation_id: OrganisationId,
+    after: MonitorId,
     count: i64,
-) -> Result<Option<Uuid>, StoreError> {
+) -> Result<Option<MonitorId>, StoreError> {
     const SQL: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT 1 OFFSET $3";
     let row = tx.fetch_optional(SQL, params![organisation_id, after, count - 1]).await?;
     row.map(|row| row.get("id")).transpose()
@@ -105,7 +106,7 @@ pub async fn nth_after(
 /// Whether more than `count` regions of monitors fail or recover.
 pub async fn has_more_streaks_than(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     count: i64,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n FROM region_states

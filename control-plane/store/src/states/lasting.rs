@@ -6,14 +6,15 @@ use crate::{Row, StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::correlation::StateRow;
 use hyperverge_control_core::evaluation::LastingOutage;
 use hyperverge_control_core::failure_rate::RecentChecks;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Replaces rows, each given before and after. It writes only four numbers if a failure has repeated.
 pub async fn repeat_rows(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     rows: Vec<(Place, StateRow, StateRow)>,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, count bigint, slot bigint, newest bigint, observed bigint],
@@ -39,7 +40,7 @@ pub async fn repeat_rows(
 }
 
 /// The outage in a row of `monitor_states`, if it is marked until after `now`.
-pub(super) fn read(row: &Row, now: i64) -> Result<Option<LastingOutage>, StoreError> {
+pub(super) fn read(row: &Row, now: Timestamp) -> Result<Option<LastingOutage>, StoreError> {
     let until = row.get("unchanged_until")?;
     if until <= now || row.get::<String>("verdict")? != "down" {
         return Ok(None);
@@ -54,10 +55,10 @@ pub(super) fn read(row: &Row, now: i64) -> Result<Option<LastingOutage>, StoreEr
 /// The rows of these monitors in one region.
 pub async fn rows_in(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, StateRow>, StoreError> {
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, StateRow>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3", "");
     let read = |row: &Row| Ok((row.get("monitor_id")?, read_row(row)?));
@@ -68,10 +69,10 @@ pub async fn rows_in(
 /// Those of these monitors whose newest check in one region has failed, each with the revision of that check.
 pub async fn failing_in(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeSet<(Uuid, i64)>, StoreError> {
+    organisation_id: OrganisationId,
+    region_id: RegionId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeSet<(MonitorId, i64)>, StoreError> {
     let sql = crate::among!(tx, "SELECT monitor_id, revision FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND failures > 0 AND monitor_id ", uuids "$3", "");
     let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("revision")?));

@@ -17,7 +17,7 @@ mod stamps;
 mod verdicts;
 mod worst;
 
-use uuid::Uuid;
+use hyperverge_control_core::ids::{MonitorId, RegionId};
 
 pub use behind::{Behind, lag, show, shown_verdicts};
 pub use delays::{delayed_until, is_catching_up};
@@ -41,6 +41,6 @@ const ROWS: usize = 1_000;
 /// A monitor in a region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    pub monitor_id: Uuid,
-    pub region_id: Uuid,
+    pub monitor_id: MonitorId,
+    pub region_id: RegionId,
 }

@@ -3,13 +3,14 @@
 use super::{MonitorState, ROWS};
 use crate::{StoreError, Tx, json_text, listed_id, params, rows_text};
 use hyperverge_control_core::correlation::Scope;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
-use uuid::Uuid;
 
 /// Writes a locked monitor's new verdict.
 pub async fn set_verdict(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     state: &MonitorState,
 ) -> Result<(), StoreError> {
     set_verdicts(tx, organisation_id, std::slice::from_ref(state)).await
@@ -18,7 +19,7 @@ pub async fn set_verdict(
 /// Writes locked monitors' new verdicts.
 pub async fn set_verdicts(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     states: &[MonitorState],
 ) -> Result<(), StoreError> {
     // The record may already reach beyond the start of a verdict. A mark has that time corrected.
@@ -65,9 +66,9 @@ pub async fn set_verdicts(
 /// Records that nobody checks these monitors from `now` on.
 pub async fn unwatch(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, monitor_id, $3, 'unwatched' FROM monitor_states

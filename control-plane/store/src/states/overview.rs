@@ -6,24 +6,25 @@ use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
     NoVote, RegionState, RegionView, Scope, Thresholds, Verdict, view,
 };
-use hyperverge_protocol::failure::FailureDetails;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
+use hyperverge_protocol::failure::{FailureDetails};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Phases;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// A monitor as people see it.
 #[derive(Debug, Clone)]
 pub struct MonitorRegions {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
     /// `None` while nothing fails.
     pub scope: Option<Scope>,
     /// Since when the verdict holds.
-    pub since: i64,
+    pub since: Timestamp,
     /// One item for each region, by name, also if no agent checks there.
     pub items: Vec<RegionItem>,
 }
@@ -34,9 +35,9 @@ pub struct RegionItem {
     pub region: String,
     pub state: RegionState,
     /// `None` if it began before the stored results.
-    pub since: Option<i64>,
+    pub since: Option<Timestamp>,
     /// When the newest check started.
-    pub last_result_at: Option<i64>,
+    pub last_result_at: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
@@ -51,9 +52,9 @@ pub struct RegionItem {
 /// One monitor; `None` if it does not exist.
 pub async fn monitor_regions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    now: Timestamp,
 ) -> Result<Option<MonitorRegions>, StoreError> {
     Ok(overview(tx, organisation_id, &[monitor_id], now).await?.pop())
 }
@@ -62,9 +63,9 @@ pub async fn monitor_regions(
 /// queries does not depend on the number of monitors, so request a whole page at once.
 pub async fn overview(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+    now: Timestamp,
 ) -> Result<Vec<MonitorRegions>, StoreError> {
     let mut newest = newest_results(tx, organisation_id, monitor_ids).await?;
     let mut states = shown_verdicts(tx, organisation_id, monitor_ids).await?;
@@ -84,7 +85,7 @@ pub async fn overview(
     Ok(seen.collect())
 }
 
-fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: i64) -> Vec<RegionItem> {
+fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: Timestamp) -> Vec<RegionItem> {
     let is_checked = monitor.seats.iter().any(|seat| seat.held.is_some());
     let stale_after_ms = Thresholds::of(&monitor.spec).stale_after_ms;
     monitor
@@ -100,7 +101,7 @@ fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: i64) -> Vec<
                 region,
                 state,
                 since,
-                last_result_at: last.as_ref().map(|last| last.started_us / 1_000),
+                last_result_at: last.as_ref().map(|last| last.started_us.to_millis()),
                 reason,
                 message,
                 failure,
@@ -114,10 +115,10 @@ fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: i64) -> Vec<
 }
 
 /// By monitor, region and revision.
-type NewestResults = BTreeMap<(Uuid, Uuid, i64), NewestResult>;
+type NewestResults = BTreeMap<(MonitorId, RegionId, i64), NewestResult>;
 
 struct NewestResult {
-    started_us: i64,
+    started_us: TimestampMicros,
     phases: Phases,
     details: Option<Vec<u8>>,
 }
@@ -125,8 +126,8 @@ struct NewestResult {
 /// The newest result of each region.
 async fn newest_results(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
 ) -> Result<NewestResults, StoreError> {
     let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, c.revision,
             c.due_us + c.late_us AS started_us, c.details, c.resolve_us, c.connect_us, c.tls_us,
@@ -151,7 +152,7 @@ async fn newest_results(
 
 /// Reads the five phase columns.
 pub(crate) fn phases(row: &Row) -> Result<Phases, StoreError> {
-    let phase = |column| Ok::<_, StoreError>(row.get::<Option<i64>>(column)?.map(micros));
+    let phase = |column| Ok::<_, StoreError>(row.get::<Option<Micros>>(column)?.map(micros));
     Ok(Phases {
         resolve: phase("resolve_us")?,
         connect: phase("connect_us")?,
@@ -161,6 +162,6 @@ pub(crate) fn phases(row: &Row) -> Result<Phases, StoreError> {
     })
 }
 
-fn micros(us: i64) -> Duration {
-    Duration::from_micros(us.max(0).unsigned_abs())
+fn micros(us: Micros) -> Duration {
+    Duration::from_micros(us.as_micros().max(0).unsigned_abs())
 }

@@ -3,16 +3,17 @@
 use crate::params;
 use crate::{StoreError, Tx, json_text, listed_id, rows_text};
 use hyperverge_control_core::failure_rate::RecentChecks;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Those of these monitors that remember a failure.
 pub async fn recent(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-) -> Result<BTreeMap<Uuid, RecentChecks>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+) -> Result<BTreeMap<MonitorId, RecentChecks>, StoreError> {
     let sql = crate::among!(tx, "SELECT monitor_id, recent_checks FROM monitor_states
         WHERE organisation_id = $1 AND recent_checks IS NOT NULL AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
@@ -22,19 +23,19 @@ pub async fn recent(
 /// What the next evaluation of a monitor depends on, besides its verdict.
 #[derive(Debug, Clone)]
 pub struct Outlook {
-    pub monitor_id: Uuid,
+    pub monitor_id: MonitorId,
     /// `None` keeps the stored ones.
     pub recent: Option<RecentChecks>,
     /// Until then, [`super::due_for_evaluation`] leaves the monitor out.
-    pub unchanged_until: i64,
+    pub unchanged_until: Timestamp,
 }
 
 impl Outlook {
-    pub fn with_recent(monitor_id: Uuid, recent: RecentChecks) -> Self {
-        Self { monitor_id, recent: Some(recent), unchanged_until: 0 }
+    pub fn with_recent(monitor_id: MonitorId, recent: RecentChecks) -> Self {
+        Self { monitor_id, recent: Some(recent), unchanged_until: Timestamp::UNIX_EPOCH }
     }
 
-    pub fn unchanged(monitor_id: Uuid, until: i64) -> Self {
+    pub fn unchanged(monitor_id: MonitorId, until: Timestamp) -> Self {
         Self { monitor_id, recent: None, unchanged_until: until }
     }
 }
@@ -42,7 +43,7 @@ impl Outlook {
 /// Writes those that differ. The monitors must be locked.
 pub async fn set_outlooks(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     outlooks: &[Outlook],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [id uuid, recent text, watched bigint, until_at bigint],
@@ -71,8 +72,8 @@ pub async fn set_outlooks(
 /// Makes these monitors due again, after a change that their evaluation depends on.
 pub async fn reconsider(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
     // Another transaction may be giving a long time to one that is down.
     let sql = crate::among!(tx, "SELECT monitor_id FROM monitor_states WHERE organisation_id = $1
@@ -84,6 +85,7 @@ pub async fn reconsider(
         return Ok(());
     }
     let locked = super::lock(tx, organisation_id, ids).await?;
-    let due: Vec<_> = locked.iter().map(|it| Outlook::unchanged(it.monitor_id, 0)).collect();
+    let due: Vec<_> =
+        locked.iter().map(|it| Outlook::unchanged(it.monitor_id, Timestamp::UNIX_EPOCH)).collect();
     set_outlooks(tx, organisation_id, &due).await
 }

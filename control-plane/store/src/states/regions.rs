@@ -10,26 +10,27 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::evaluation::WatchedMonitor;
 use hyperverge_control_core::heartbeat::{Reported, seat, standing};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_logging::error;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// A monitor and a region.
-type Place = (Uuid, Uuid);
+type Place = (MonitorId, RegionId);
 
 /// These monitors with their regions, without deleted ones and those whose specification only a
 /// newer version can read.
 pub async fn watched(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
 ) -> Result<Vec<WatchedMonitor>, StoreError> {
     let regions = assignments::regions(tx, organisation_id).await?;
     let (mut held, proven) = holders(tx, organisation_id, monitor_ids).await?;
-    let mut states: BTreeMap<(Uuid, Uuid), StateRow> =
+    let mut states: BTreeMap<(MonitorId, RegionId), StateRow> =
         rows(tx, organisation_id, monitor_ids.to_vec())
             .await?
             .into_iter()
@@ -98,13 +99,14 @@ pub async fn watched(
 /// so a healthy fleet needs no further rows.
 async fn decide_votes(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     monitors: &mut [WatchedMonitor],
     proven: &BTreeSet<Place>,
 ) -> Result<(), StoreError> {
     let revoked = votes::revoked_regions(tx, organisation_id).await?;
     let is_in_doubt = |monitor: &&mut WatchedMonitor| {
-        let votes = |id: Uuid| proven.contains(&(monitor.monitor_id, id)) && !revoked.contains(&id);
+        let votes =
+            |id: RegionId| proven.contains(&(monitor.monitor_id, id)) && !revoked.contains(&id);
         let all_vote =
             monitor.seats.iter().all(|it| it.held.is_some() && it.region_id.is_some_and(votes));
         monitor.spec.kind != Kind::Heartbeat && !all_vote
@@ -127,9 +129,9 @@ async fn decide_votes(
 /// The state of heartbeat monitors, whose jobs report by themselves.
 async fn seats_of_jobs(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    jobs: Vec<&(Uuid, i64, MonitorSpec)>,
-) -> Result<BTreeMap<Uuid, MonitorRegion>, StoreError> {
+    organisation_id: OrganisationId,
+    jobs: Vec<&(MonitorId, i64, MonitorSpec)>,
+) -> Result<BTreeMap<MonitorId, MonitorRegion>, StoreError> {
     if jobs.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -137,7 +139,7 @@ async fn seats_of_jobs(
     let ids = jobs.iter().map(|(id, ..)| *id).collect();
     let reported = heartbeats::reported(tx, organisation_id, ids).await?;
     let unknown = Reported { watched_since: now, ..Reported::default() };
-    let seat = |(id, revision, spec): &(Uuid, i64, MonitorSpec)| {
+    let seat = |(id, revision, spec): &(MonitorId, i64, MonitorSpec)| {
         let standing = standing(spec, reported.get(id).unwrap_or(&unknown), now);
         (*id, seat(*revision, standing, now))
     };
@@ -147,24 +149,24 @@ async fn seats_of_jobs(
 /// The specifications of these monitors, with their revisions.
 pub async fn specs(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-) -> Result<Vec<(Uuid, i64, MonitorSpec)>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+) -> Result<Vec<(MonitorId, i64, MonitorSpec)>, StoreError> {
     Ok(revised_specs(tx, organisation_id, monitor_ids).await?.0)
 }
 
 /// The same, and when each monitor with several revisions got its last one.
 async fn revised_specs(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-) -> Result<(Vec<(Uuid, i64, MonitorSpec)>, BTreeMap<Uuid, i64>), StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+) -> Result<(Vec<(MonitorId, i64, MonitorSpec)>, BTreeMap<MonitorId, Timestamp>), StoreError> {
     let sql = crate::among!(tx, "SELECT id, revision, open_spec, updated_at FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
     let (mut specs, mut revised) = (Vec::with_capacity(rows.len()), BTreeMap::new());
     for row in &rows {
-        let id: Uuid = row.get("id")?;
+        let id: MonitorId = row.get("id")?;
         if row.get::<i64>("revision")? > 1 {
             revised.insert(id, row.get("updated_at")?);
         }
@@ -179,8 +181,8 @@ async fn revised_specs(
 /// The present assignments, and those of them that have a check which succeeded or failed.
 async fn holders(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
 ) -> Result<(BTreeMap<Place, RegionAssignment>, BTreeSet<Place>), StoreError> {
     let sql = gathered!(tx, "a.revision, a.first_slot, a.anchor_ms, a.interval_ms, a.first_due_ms, a.predecessor_through,
         a.able_at, g.complete_through, g.discredited_at", bytes [], uuids ["a.monitor_id", "a.region_id"],
@@ -223,13 +225,13 @@ async fn holders(
 struct HolderRow {
     revision: i64,
     first_slot: i64,
-    anchor_ms: i64,
-    interval_ms: i64,
-    first_due_ms: Option<i64>,
-    predecessor_through: Option<i64>,
-    able_at: Option<i64>,
-    complete_through: Option<i64>,
-    distrusted_at: Option<i64>,
-    monitor_id: Uuid,
-    region_id: Uuid,
+    anchor_ms: Timestamp,
+    interval_ms: TimeDelta,
+    first_due_ms: Option<Timestamp>,
+    predecessor_through: Option<Timestamp>,
+    able_at: Option<Timestamp>,
+    complete_through: Option<Timestamp>,
+    distrusted_at: Option<Timestamp>,
+    monitor_id: MonitorId,
+    region_id: RegionId,
 }

@@ -3,15 +3,16 @@
 use super::{Place, ROWS, failure};
 use crate::{Row, StoreError, Tx, listed_id, params, rows_text};
 use hyperverge_control_core::correlation::{ConfirmationMarks, StateRow};
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
-use uuid::Uuid;
 
 /// The rows of these monitors, by monitor and region.
 pub async fn rows(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<Vec<(Uuid, Uuid, StateRow)>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<Vec<(MonitorId, RegionId, StateRow)>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id, region_id");
     let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("region_id")?, read_row(row)?));
@@ -21,9 +22,9 @@ pub async fn rows(
 /// Writes the row of a region that is not steadily up.
 pub async fn put_row(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    region_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    region_id: RegionId,
     row: &StateRow,
 ) -> Result<(), StoreError> {
     let place = Place { monitor_id, region_id };
@@ -33,7 +34,7 @@ pub async fn put_row(
 /// Writes the rows of regions that are not steadily up. Each monitor and region may appear once.
 pub async fn put_rows(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     rows: &[(Place, StateRow)],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
@@ -65,7 +66,7 @@ pub async fn put_rows(
                 "region_id": listed_id(place.region_id),
                 "revision": row.revision,
                 "state": row.state.as_str(),
-                "since": row.since.unwrap_or(0),
+                "since": row.since.unwrap_or(Timestamp::UNIX_EPOCH),
                 "failures": row.failures,
                 "successes": row.successes,
                 "streak_began": row.streak_began,
@@ -89,9 +90,9 @@ pub async fn put_rows(
 /// Deletes the row of a region that is steadily up, or that does not check the monitor.
 pub async fn delete_row(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    region_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    region_id: RegionId,
 ) -> Result<bool, StoreError> {
     let place = Place { monitor_id, region_id };
     Ok(delete_rows_at(tx, organisation_id, &[place]).await? == 1)
@@ -100,7 +101,7 @@ pub async fn delete_row(
 /// Like [`delete_row`], for any number of rows. Returns how many there were.
 pub async fn delete_rows_at(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     places: &[Place],
 ) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, region_id uuid],
@@ -122,8 +123,8 @@ pub async fn delete_rows_at(
 /// Deletes the rows of all regions of these monitors, so that they start again.
 pub async fn delete_rows(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<u64, StoreError> {
     let sql = crate::among!(tx, "DELETE FROM region_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
@@ -131,7 +132,7 @@ pub async fn delete_rows(
 }
 
 fn read_marks(row: &Row) -> Result<Option<ConfirmationMarks>, StoreError> {
-    let id: Option<Uuid> = row.get("burst_id")?;
+    let id: Option<ConfirmationId> = row.get("burst_id")?;
     let index: Option<i64> = row.get("burst_index")?;
     let below: Option<i64> = row.get("burst_below")?;
     Ok(id.map(|id| ConfirmationMarks {
@@ -145,13 +146,13 @@ pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
     let count = |column| -> Result<u32, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
     };
-    let since: i64 = row.get("since")?;
+    let since: Timestamp = row.get("since")?;
     let message: Option<String> = row.get("message")?;
     Ok(StateRow {
         revision: row.get("revision")?,
         state: row.word("state")?,
         // 0 stands for an unknown start, because the column has no NULL.
-        since: (since > 0).then_some(since),
+        since: (since > Timestamp::UNIX_EPOCH).then_some(since),
         failures: count("failures")?,
         successes: count("successes")?,
         streak_began: row.get("streak_began")?,

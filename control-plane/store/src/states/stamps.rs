@@ -4,8 +4,9 @@ use super::Behind;
 use crate::params;
 use crate::{StoreError, Tx, gather, gathered};
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// It changes with each edit of a monitor, and with its verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,24 +15,24 @@ pub struct Stamp {
     /// As people see it.
     verdict: Verdict,
     scope: Option<Scope>,
-    since: i64,
+    since: Timestamp,
 }
 
 /// The stamps of all monitors.
 pub async fn stamps(
     tx: &mut Tx,
-    organisation_id: Uuid,
-) -> Result<BTreeMap<Uuid, Stamp>, StoreError> {
+    organisation_id: OrganisationId,
+) -> Result<BTreeMap<MonitorId, Stamp>, StoreError> {
     // Without a join, no plan depends on statistics.
     let monitors = gathered!(tx, "revision", bytes [], uuids ["id"],
         "FROM monitors WHERE organisation_id = $1");
     let verdicts = gathered!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
         "FROM monitor_states WHERE organisation_id = $1");
-    let monitors: Vec<(i64, Uuid)> = gather(tx, monitors, params![organisation_id]).await?;
-    let monitors: BTreeMap<Uuid, i64> =
+    let monitors: Vec<(i64, MonitorId)> = gather(tx, monitors, params![organisation_id]).await?;
+    let monitors: BTreeMap<MonitorId, i64> =
         monitors.into_iter().map(|(revision, id)| (id, revision)).collect();
     let behind = Behind::read(tx, organisation_id, None).await?;
-    let stamp = |(verdict, scope, since, id): (Verdict, Option<Scope>, i64, Uuid)| {
+    let stamp = |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
         let revision = *monitors.get(&id)?;
         let (verdict, since) = behind.shown(id, (verdict, since));
         Some((id, Stamp { revision, verdict, scope, since }))

@@ -3,8 +3,9 @@
 use super::{MonitorState, lasting};
 use crate::{Dialect, Row, StoreError, Tx, from_row, params};
 use hyperverge_control_core::evaluation::LastingOutage;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Reads the verdicts of the monitors `$2` in the order of their ids. Only PostgreSQL gets the `lock`.
 macro_rules! select {
@@ -26,8 +27,8 @@ macro_rules! select {
 /// transactions cannot deadlock.
 pub async fn lock(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorState>, StoreError> {
     let sql = select!(tx, " FOR UPDATE");
     tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
@@ -37,8 +38,8 @@ pub async fn lock(
 /// would keep the others locked, and results would wait for those.
 pub async fn lock_available(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorState>, StoreError> {
     let sql = select!(tx, " FOR UPDATE SKIP LOCKED");
     tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
@@ -47,9 +48,9 @@ pub async fn lock_available(
 /// Like [`lock`], with the outages that only go on at `now`.
 pub async fn lock_with_outages(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    now: Timestamp,
 ) -> Result<Vec<(MonitorState, Option<LastingOutage>)>, StoreError> {
     let plain = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id");
@@ -63,9 +64,9 @@ pub async fn lock_with_outages(
 /// The present verdicts of these monitors, by id.
 pub async fn verdicts(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, MonitorState>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, MonitorState>, StoreError> {
     let sql = select!(tx, "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter().map(|row| read_monitor(row).map(|state| (state.monitor_id, state))).collect()
@@ -74,9 +75,9 @@ pub async fn verdicts(
 /// Those of these monitors whose stored verdict is up, by id.
 pub async fn up_of(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<Vec<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<Vec<MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT monitor_id FROM monitor_states
         WHERE organisation_id = $1 AND verdict = 'up' AND monitor_id ", uuids "$2",
         " ORDER BY monitor_id");

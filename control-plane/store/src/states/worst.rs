@@ -2,7 +2,7 @@
 
 use super::Behind;
 use crate::{Dialect, Row, StoreError, Tx, Value, params};
-use uuid::Uuid;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 
 /// What people see of a monitor, the worst first. The numbers are those of the SQL below, and of cursors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,14 +20,14 @@ const RANKS: [Rank; 6] =
     [Rank::Down, Rank::Degraded, Rank::Unknown, Rank::BelowQuorum, Rank::Up, Rank::Paused];
 
 /// Where a monitor stands: by its rank, by the negative time of its failure, and by its id.
-pub type Position = (i64, i64, Uuid);
+pub type Position = (i64, i64, MonitorId);
 
 /// The monitors whose stored verdict is not what people see.
 #[derive(Debug)]
 pub struct Ranking {
-    organisation_id: Uuid,
-    paused: Vec<Uuid>,
-    behind: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    paused: Vec<MonitorId>,
+    behind: Vec<MonitorId>,
 }
 
 /// Without a join, no plan depends on statistics.
@@ -57,7 +57,7 @@ macro_rules! ranked {
 }
 
 impl Ranking {
-    pub async fn read(tx: &mut Tx, organisation_id: Uuid) -> Result<Self, StoreError> {
+    pub async fn read(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Self, StoreError> {
         const PAUSED: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND NOT enabled";
         let paused = tx.fetch_as(PAUSED, params![organisation_id], |row| row.get("id")).await?;
         let behind = Behind::read(tx, organisation_id, None).await?.monitor_ids();
@@ -91,7 +91,7 @@ impl Ranking {
                 monitor_id FROM ranked) AS placed
             WHERE $4 < 0 OR (rank, age, monitor_id) > ($4, $5, $6) ORDER BY rank, age, monitor_id LIMIT $7"
         );
-        let (rank, age, id) = after.unwrap_or((-1, 0, Uuid::nil()));
+        let (rank, age, id) = after.unwrap_or((-1, 0, MonitorId::nil()));
         let mut values = self.values();
         values.extend(params![rank, age, id, limit]);
         let read = |row: &Row| Ok((row.get("rank")?, row.get("age")?, row.get("monitor_id")?));

@@ -4,13 +4,14 @@
 use super::{StoredPage, read_owned};
 use crate::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
 use crate::{Row, StoreError, Tx, Value, json_text, limits, params};
+use hyperverge_control_core::ids::{OrganisationId, StatusPostId};
 use hyperverge_control_core::status_page::PageKey;
 use hyperverge_control_core::status_page::announcement::Occurrence;
+use hyperverge_control_core::time::Timestamp;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// The pages that announce maintenance or still have an announcement, with their organisations.
-pub async fn pages(tx: &mut Tx) -> Result<Vec<(Uuid, StoredPage)>, StoreError> {
+pub async fn pages(tx: &mut Tx) -> Result<Vec<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT * FROM status_pages p WHERE maintenance <> 'hidden'
         OR EXISTS (SELECT 1 FROM status_announcements a
             WHERE a.organisation_id = p.organisation_id AND a.page_id = p.id)";
@@ -20,8 +21,8 @@ pub async fn pages(tx: &mut Tx) -> Result<Vec<(Uuid, StoredPage)>, StoreError> {
 /// The repeating maintenance windows that are not over at `now`, the oldest first.
 pub async fn windows(
     tx: &mut Tx,
-    organisation: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    now: Timestamp,
 ) -> Result<Vec<StoredSuppression>, StoreError> {
     const SQL: &str = "SELECT * FROM suppressions
         WHERE organisation_id = $1 AND repeats IS NOT NULL AND ends_at > $2 ORDER BY id LIMIT $3";
@@ -45,7 +46,7 @@ pub async fn add(
     tx: &mut Tx,
     page: PageKey,
     one: &Occurrence,
-    post: Uuid,
+    post: StatusPostId,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "INSERT INTO status_announcements (organisation_id, page_id, starts_at, ends_at,
@@ -61,7 +62,7 @@ pub async fn revise(
     tx: &mut Tx,
     page: PageKey,
     one: &Occurrence,
-) -> Result<Option<Uuid>, StoreError> {
+) -> Result<Option<StatusPostId>, StoreError> {
     const SQL: &str = "UPDATE status_announcements SET title = $5, parts = $6
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
         RETURNING post_id";
@@ -74,14 +75,14 @@ pub async fn revise(
 pub async fn remove(
     tx: &mut Tx,
     page: PageKey,
-    time: &Range<i64>,
-) -> Result<Option<Uuid>, StoreError> {
+    time: &Range<Timestamp>,
+) -> Result<Option<StatusPostId>, StoreError> {
     const SQL: &str = "DELETE FROM status_announcements
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
         RETURNING post_id";
     tx.fetch_optional(SQL, key(page, time)).await?.map(|row| row.get("post_id")).transpose()
 }
 
-fn key(page: PageKey, time: &Range<i64>) -> Vec<Value> {
+fn key(page: PageKey, time: &Range<Timestamp>) -> Vec<Value> {
     params![page.organisation_id, page.page_id, time.start, time.end]
 }

@@ -2,13 +2,13 @@
 
 use super::{StoredPage, read_owned};
 use crate::{StoreError, Tx, limits, params};
-use uuid::Uuid;
+use hyperverge_control_core::ids::OrganisationId;
 
 /// The page that had this name, and its organisation.
 pub(super) async fn page(
     tx: &mut Tx,
     name: &str,
-) -> Result<Option<(Uuid, StoredPage)>, StoreError> {
+) -> Result<Option<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT p.* FROM former_page_names f
         JOIN status_pages p ON p.organisation_id = f.organisation_id AND p.id = f.page_id
         WHERE f.name = $1";
@@ -21,7 +21,11 @@ pub async fn release(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
 }
 
 /// Keeps the name that `before` has, and forgets the page's oldest names beyond the limit.
-pub async fn keep(tx: &mut Tx, organisation: Uuid, before: &StoredPage) -> Result<(), StoreError> {
+pub async fn keep(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    before: &StoredPage,
+) -> Result<(), StoreError> {
     const ADD: &str = "INSERT INTO former_page_names (organisation_id, name, page_id, revision)
         VALUES ($1, $2, $3, $4)";
     const TRIM: &str = "DELETE FROM former_page_names WHERE organisation_id = $1 AND page_id = $2

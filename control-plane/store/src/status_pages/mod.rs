@@ -5,31 +5,32 @@ pub mod former_names;
 
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::{limits, params};
+use hyperverge_control_core::ids::{IncidentId, OrganisationId, StatusPageId, StatusPostId};
 use hyperverge_control_core::status_page::{Post, StatusPage};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// A stored page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredPage {
-    pub id: Uuid,
+    pub id: StatusPageId,
     pub page: StatusPage,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
-    pub created_at: i64,
-    pub updated_at: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
 }
 
 /// A stored post.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredPost {
-    pub page_id: Uuid,
-    pub incident_id: Option<Uuid>,
+    pub page_id: StatusPageId,
+    pub incident_id: Option<IncidentId>,
     pub post: Post,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
-    pub created_at: i64,
-    pub updated_at: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
 }
 
 pub const STATUS_PAGES: Table<StoredPage> = Table {
@@ -70,14 +71,20 @@ pub const STATUS_POSTS: Table<StoredPost> = Table {
 };
 
 /// The page with this name in its address, and its organisation.
-pub async fn by_name(tx: &mut Tx, name: &str) -> Result<Option<(Uuid, StoredPage)>, StoreError> {
+pub async fn by_name(
+    tx: &mut Tx,
+    name: &str,
+) -> Result<Option<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT * FROM status_pages WHERE name = $1";
     let row = tx.fetch_optional(SQL, params![name]).await?;
     row.as_ref().map(read_owned).transpose()
 }
 
 /// The published page that has or had this name, and its organisation.
-pub async fn at_address(tx: &mut Tx, name: &str) -> Result<Option<(Uuid, StoredPage)>, StoreError> {
+pub async fn at_address(
+    tx: &mut Tx,
+    name: &str,
+) -> Result<Option<(OrganisationId, StoredPage)>, StoreError> {
     let found = match by_name(tx, name).await? {
         Some(found) => Some(found),
         None => former_names::page(tx, name).await?,
@@ -86,7 +93,7 @@ pub async fn at_address(tx: &mut Tx, name: &str) -> Result<Option<(Uuid, StoredP
 }
 
 /// The page that has this host name.
-pub async fn at_host(tx: &mut Tx, host: &str) -> Result<Option<Uuid>, StoreError> {
+pub async fn at_host(tx: &mut Tx, host: &str) -> Result<Option<StatusPageId>, StoreError> {
     const SQL: &str = "SELECT id FROM status_pages WHERE host = $1";
     tx.fetch_optional(SQL, params![host]).await?.map(|row| row.get("id")).transpose()
 }
@@ -117,9 +124,9 @@ pub async fn hosts(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreEr
 /// The newest posts of a page that began at `since` or later.
 pub async fn posts(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    page_id: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    page_id: StatusPageId,
+    since: Timestamp,
 ) -> Result<Vec<Post>, StoreError> {
     const SQL: &str = "SELECT * FROM status_posts
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at >= $3
@@ -132,8 +139,8 @@ pub async fn posts(
 /// Gives the posts of a page the new names of its parts.
 pub async fn rename_parts(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    page_id: Uuid,
+    organisation_id: OrganisationId,
+    page_id: StatusPageId,
     renamed: &BTreeMap<&str, &str>,
 ) -> Result<(), StoreError> {
     const PLAIN: &str = "SELECT id, parts FROM status_posts
@@ -147,7 +154,7 @@ pub async fn rename_parts(
     }
     let sql = tx.for_update(PLAIN, LOCKING);
     for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
-        let (id, before): (Uuid, Vec<String>) = (row.get("id")?, row.json("parts")?);
+        let (id, before): (StatusPostId, Vec<String>) = (row.get("id")?, row.json("parts")?);
         let parts: Vec<&str> =
             before.iter().map(|name| renamed.get(name.as_str()).copied().unwrap_or(name)).collect();
         if parts != before {
@@ -158,7 +165,11 @@ pub async fn rename_parts(
 }
 
 /// Deletes a post.
-pub async fn delete_post(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<(), StoreError> {
+pub async fn delete_post(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    id: StatusPostId,
+) -> Result<(), StoreError> {
     for sql in [
         "DELETE FROM status_letters WHERE organisation_id = $1 AND post_id = $2",
         "DELETE FROM status_posts WHERE organisation_id = $1 AND id = $2",
@@ -169,7 +180,11 @@ pub async fn delete_post(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result
 }
 
 /// Deletes a page with its posts and subscribers.
-pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<(), StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    id: StatusPageId,
+) -> Result<(), StoreError> {
     for sql in [
         "DELETE FROM status_letters WHERE organisation_id = $1 AND subscriber_id IN
             (SELECT id FROM status_subscribers WHERE organisation_id = $1 AND page_id = $2)",
@@ -184,7 +199,7 @@ pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<(), 
     Ok(())
 }
 
-fn read_owned(row: &Row) -> Result<(Uuid, StoredPage), StoreError> {
+fn read_owned(row: &Row) -> Result<(OrganisationId, StoredPage), StoreError> {
     Ok((row.get("organisation_id")?, read_page(row)?))
 }
 
@@ -233,7 +248,9 @@ fn read_post(row: &Row) -> Result<StoredPost, StoreError> {
 }
 
 impl Record for StoredPage {
-    fn id(&self) -> Uuid {
+    type Id = StatusPageId;
+
+    fn id(&self) -> StatusPageId {
         self.id
     }
 
@@ -241,7 +258,7 @@ impl Record for StoredPage {
         self.revision
     }
 
-    fn revise(&mut self, now: i64) {
+    fn revise(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }
@@ -269,7 +286,9 @@ impl Record for StoredPage {
 }
 
 impl Record for StoredPost {
-    fn id(&self) -> Uuid {
+    type Id = StatusPostId;
+
+    fn id(&self) -> StatusPostId {
         self.post.id
     }
 
@@ -277,7 +296,7 @@ impl Record for StoredPost {
         self.revision
     }
 
-    fn revise(&mut self, now: i64) {
+    fn revise(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }

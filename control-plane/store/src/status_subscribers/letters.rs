@@ -4,17 +4,18 @@ use super::{Subscriber, read};
 use crate::params;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, StatusPageId, StatusPostId, SubscriberId};
 use hyperverge_control_core::status_page::{PageKey, SubscriberKind};
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// An update of a post that a subscriber has yet to get.
 #[derive(Debug, Clone)]
 pub struct Letter {
     pub subscriber: Subscriber,
-    pub post_id: Uuid,
+    pub post_id: StatusPostId,
     /// When the update was written, ms.
-    pub said_at: i64,
+    pub said_at: Timestamp,
     /// Attempts that were started.
     pub attempts: u32,
 }
@@ -40,10 +41,10 @@ impl Queue {
 /// Adds a message about an update for every subscriber of the page.
 pub async fn tell(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    (page_id, post_id): (Uuid, Uuid),
-    said_at: i64,
-    now: i64,
+    organisation_id: OrganisationId,
+    (page_id, post_id): (StatusPageId, StatusPostId),
+    said_at: Timestamp,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "INSERT INTO status_letters (organisation_id, subscriber_id, page_id, kind, is_failing,
@@ -56,7 +57,7 @@ pub async fn tell(
 }
 
 /// The pages with due messages in a queue. The page that has waited longest comes first.
-pub async fn due(tx: &mut Tx, queue: Queue, now: i64) -> Result<Vec<PageKey>, StoreError> {
+pub async fn due(tx: &mut Tx, queue: Queue, now: Timestamp) -> Result<Vec<PageKey>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id FROM (
             SELECT p.organisation_id, p.id, (SELECT MIN(l.next_at) FROM status_letters l
                 WHERE l.page_id = p.id AND l.kind = $1 AND l.is_failing = $2) AS next_at
@@ -94,13 +95,13 @@ pub async fn claim(
     tx: &mut Tx,
     keys: &Keys,
     (queue, page): (Queue, PageKey),
-    (now, until): (i64, i64),
+    (now, until): (Timestamp, Timestamp),
     limit: i64,
 ) -> Result<Vec<Letter>, StoreError> {
     let sql = tx.for_update(claim_sql!(""), claim_sql!(" FOR UPDATE OF l SKIP LOCKED"));
     let values = params![now, until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
     let taken = tx.fetch_all(sql, values).await?;
-    let ids: Vec<Uuid> =
+    let ids: Vec<SubscriberId> =
         taken.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
     let sql = crate::among!(tx, "SELECT * FROM status_subscribers
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
@@ -123,7 +124,11 @@ pub async fn claim(
 }
 
 /// Postpones a message until `again`, or deletes it.
-pub async fn settle(tx: &mut Tx, letter: &Letter, again: Option<i64>) -> Result<(), StoreError> {
+pub async fn settle(
+    tx: &mut Tx,
+    letter: &Letter,
+    again: Option<Timestamp>,
+) -> Result<(), StoreError> {
     const LATER: &str = "UPDATE status_letters SET next_at = $4, is_failing = TRUE
         WHERE subscriber_id = $1 AND post_id = $2 AND said_at = $3";
     const ENDED: &str = "DELETE FROM status_letters

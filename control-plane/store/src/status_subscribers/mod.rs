@@ -7,19 +7,20 @@ pub use letters::{Letter, Queue, claim, due, set_failing, settle, tell};
 use super::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, StatusPageId, SubscriberId};
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::SubscriberKind;
-use uuid::Uuid;
+use hyperverge_control_core::time::Timestamp;
 
 /// Somebody who confirmed that they want updates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscriber {
-    pub organisation_id: Uuid,
-    pub id: Uuid,
-    pub page_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub id: SubscriberId,
+    pub page_id: StatusPageId,
     pub kind: SubscriberKind,
     pub address: String,
-    pub created_at: i64,
+    pub created_at: Timestamp,
 }
 
 /// Adds a subscriber, unless the address has already subscribed.
@@ -38,12 +39,13 @@ pub async fn seal_all(
     tx: &mut Tx,
     new: &Keys,
     address: impl Fn(&Row) -> Option<String>,
-) -> Result<(u64, Vec<(Uuid, Uuid)>), StoreError> {
+) -> Result<(u64, Vec<(OrganisationId, SubscriberId)>), StoreError> {
     const READ: &str = "SELECT * FROM status_subscribers WHERE (organisation_id, id) > ($1, $2)
         ORDER BY organisation_id, id LIMIT 500";
     const WRITE: &str = "UPDATE status_subscribers SET address_hash = $3, sealed_address = $4
         WHERE organisation_id = $1 AND id = $2";
-    let (mut after, mut changed, mut others) = ((Uuid::nil(), Uuid::nil()), 0, Vec::new());
+    let (mut after, mut changed, mut others) =
+        ((OrganisationId::nil(), SubscriberId::nil()), 0, Vec::new());
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1]).await?;
         for row in &rows {
@@ -62,7 +64,11 @@ pub async fn seal_all(
 }
 
 /// How many subscribers a page has.
-pub async fn count(tx: &mut Tx, organisation_id: Uuid, page_id: Uuid) -> Result<i64, StoreError> {
+pub async fn count(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    page_id: StatusPageId,
+) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS found FROM status_subscribers
         WHERE organisation_id = $1 AND page_id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, page_id]).await?;
@@ -73,20 +79,24 @@ pub async fn count(tx: &mut Tx, organisation_id: Uuid, page_id: Uuid) -> Result<
 pub async fn page(
     tx: &mut Tx,
     keys: &Keys,
-    organisation_id: Uuid,
-    after: Option<Uuid>,
+    organisation_id: OrganisationId,
+    after: Option<SubscriberId>,
     limit: i64,
 ) -> Result<Vec<(Subscriber, String)>, StoreError> {
     const SQL: &str = "SELECT s.*, p.name AS page FROM status_subscribers s
         JOIN status_pages p ON p.organisation_id = s.organisation_id AND p.id = s.page_id
         WHERE s.organisation_id = $1 AND s.id > $2 ORDER BY s.id LIMIT $3";
-    let values = params![organisation_id, after.unwrap_or(Uuid::nil()), limit];
+    let values = params![organisation_id, after.unwrap_or(SubscriberId::nil()), limit];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| Ok((read(keys, row)?, row.get("page")?))).collect()
 }
 
 /// Ends a subscription. Returns whether there was one.
-pub async fn remove(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<bool, StoreError> {
+pub async fn remove(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    id: SubscriberId,
+) -> Result<bool, StoreError> {
     const LETTERS: &str =
         "DELETE FROM status_letters WHERE organisation_id = $1 AND subscriber_id = $2";
     const SUBSCRIBER: &str =
@@ -111,7 +121,7 @@ fn sealed(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> {
 }
 
 /// The encryption binds an address to its subscriber.
-fn sealed_address_place(organisation_id: Uuid, id: Uuid) -> String {
+fn sealed_address_place(organisation_id: OrganisationId, id: SubscriberId) -> String {
     format!("subscriber/{organisation_id}/{id}")
 }
 

@@ -9,27 +9,28 @@ pub use sources::{FailingMonitor, TraceSource, failing, open_incidents, sources}
 use super::{Row, StoreError, Tx};
 use crate::limits::{TRACE_QUEUE_MS, TRACE_SHARED_MS};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{IncidentId, OrganisationId, TraceId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::{Path, PathEnd};
 use hyperverge_protocol::wire::TraceAnswer;
 use prost::Message;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// A trace from one region.
 #[derive(Debug, Clone)]
 pub struct Trace {
-    pub id: Uuid,
+    pub id: TraceId,
     pub agent_id: String,
     pub region: String,
     pub address: Option<String>,
-    pub asked_at: i64,
-    pub answered_at: Option<i64>,
+    pub asked_at: Timestamp,
+    pub answered_at: Option<Timestamp>,
     pub path: Path,
 }
 
 impl Trace {
     /// A new trace from `source`. If its agent cannot be asked, it has ended already.
-    pub fn new(id: Uuid, source: &TraceSource, now: i64) -> Self {
+    pub fn new(id: TraceId, source: &TraceSource, now: Timestamp) -> Self {
         Self {
             id,
             agent_id: source.agent_id.clone(),
@@ -45,10 +46,10 @@ impl Trace {
 /// Stores a new trace. `request_id` is set if a person has asked for it.
 pub async fn insert(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     trace: &Trace,
-    request_id: Option<Uuid>,
-    expires_at: i64,
+    request_id: Option<TraceId>,
+    expires_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO traces (organisation_id, id, agent_id, region, address,
             request_id, asked_at, expires_at, answer, answered_at)
@@ -73,8 +74,8 @@ pub async fn insert(
 /// Makes `trace` the `number`th of its region in an incident. False if another scheduler was first.
 pub async fn attach(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
+    organisation_id: OrganisationId,
+    incident_id: IncidentId,
     number: i64,
     trace: &Trace,
 ) -> Result<bool, StoreError> {
@@ -89,14 +90,14 @@ pub async fn attach(
 /// The traces of these incidents, by region and then the oldest first.
 pub async fn of_incidents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_ids: Vec<Uuid>,
-    now: i64,
-) -> Result<BTreeMap<Uuid, Vec<Trace>>, StoreError> {
+    organisation_id: OrganisationId,
+    incident_ids: Vec<IncidentId>,
+    now: Timestamp,
+) -> Result<BTreeMap<IncidentId, Vec<Trace>>, StoreError> {
     let sql = crate::among!(tx, "SELECT i.incident_id, t.* FROM incident_traces i
         JOIN traces t ON t.organisation_id = i.organisation_id AND t.id = i.trace_id
         WHERE i.organisation_id = $1 AND i.incident_id ", uuids "$2", " ORDER BY i.region, i.number");
-    let mut found: BTreeMap<Uuid, Vec<Trace>> = BTreeMap::new();
+    let mut found: BTreeMap<IncidentId, Vec<Trace>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, incident_ids]).await? {
         found.entry(row.get("incident_id")?).or_default().push(read(row, now)?);
     }
@@ -106,9 +107,9 @@ pub async fn of_incidents(
 /// The traces of a person's request, by region.
 pub async fn of_request(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    (request_id, asked_at): (Uuid, i64),
-    now: i64,
+    organisation_id: OrganisationId,
+    (request_id, asked_at): (TraceId, Timestamp),
+    now: Timestamp,
 ) -> Result<Vec<Trace>, StoreError> {
     const SQL: &str = "SELECT * FROM traces
         WHERE organisation_id = $1 AND asked_at = $2 AND request_id = $3 ORDER BY region";
@@ -117,7 +118,11 @@ pub async fn of_request(
 }
 
 /// How often people have asked after `since`.
-pub async fn requests(tx: &mut Tx, organisation_id: Uuid, since: i64) -> Result<i64, StoreError> {
+pub async fn requests(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    since: Timestamp,
+) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(DISTINCT request_id) AS n FROM traces
         WHERE organisation_id = $1 AND asked_at > $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, since]).await?;
@@ -127,8 +132,8 @@ pub async fn requests(tx: &mut Tx, organisation_id: Uuid, since: i64) -> Result<
 /// Traces that are under way or have just ended.
 pub async fn recent(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
 ) -> Result<Vec<Trace>, StoreError> {
     const SQL: &str = "SELECT * FROM traces WHERE organisation_id = $1 AND asked_at > $2
         AND (answered_at > $3 OR answer IS NULL AND expires_at > $4)";
@@ -141,11 +146,11 @@ pub fn have_ended(traces: &[Trace]) -> bool {
     traces.iter().all(|trace| trace.path.end != PathEnd::Pending)
 }
 
-fn read(row: &Row, now: i64) -> Result<Trace, StoreError> {
+fn read(row: &Row, now: Timestamp) -> Result<Trace, StoreError> {
     let is_signed = row.get::<Option<Vec<u8>>>("envelope")?.is_some();
     let path = match row.get::<Option<Vec<u8>>>("answer")? {
         Some(bytes) => Path::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default()),
-        None if row.get::<i64>("expires_at")? > now => Path::pending(),
+        None if row.get::<Timestamp>("expires_at")? > now => Path::pending(),
         None if is_signed => Path::not_traced("the agent did not answer in time"),
         None => Path::not_traced("its turn did not come in time"),
     };

@@ -4,22 +4,23 @@ use crate::confirmations::{OpenOrder, OrderKind};
 use crate::limits::{AGENT_INCIDENT_TRACES, AGENT_TRACES};
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{OrganisationId, TraceId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::Path;
 use prost::Message;
-use uuid::Uuid;
 
 /// An order that waits for its signature.
 #[derive(Debug)]
 pub struct UnsignedTrace {
-    pub organisation_id: Uuid,
-    pub id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub id: TraceId,
     pub agent_id: String,
     pub address: String,
 }
 
 /// Valid orders of every organisation that wait for a signature, as far as their agents have room.
 /// Those of people come first.
-pub async fn unsigned(tx: &mut Tx, now: i64) -> Result<Vec<UnsignedTrace>, StoreError> {
+pub async fn unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id, agent_id, address FROM (
             SELECT organisation_id, id, agent_id, address, request_id, envelope,
                 ROW_NUMBER() OVER (PARTITION BY agent_id
@@ -40,7 +41,7 @@ pub async fn put_envelope(
     tx: &mut Tx,
     order: &UnsignedTrace,
     envelope: &[u8],
-    expires_at: i64,
+    expires_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE traces SET envelope = $3, expires_at = $4
         WHERE organisation_id = $1 AND id = $2 AND envelope IS NULL AND answer IS NULL";
@@ -51,7 +52,7 @@ pub async fn put_envelope(
 pub async fn open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<OpenOrder>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, agent_id, envelope FROM traces
         WHERE answer IS NULL AND expires_at > $2 AND envelope IS NOT NULL AND agent_id ", texts "$1", "");
@@ -66,9 +67,9 @@ pub async fn open_orders(
 /// Stores an agent's first answer, if it was asked.
 pub async fn answer(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
-    id: Uuid,
+    id: TraceId,
     path: &Path,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE traces SET answer = $4, answered_at = $5, envelope = NULL

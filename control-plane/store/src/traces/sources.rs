@@ -2,20 +2,21 @@
 
 use crate::{StoreError, Tx, assignments, results};
 use crate::{from_row, params};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::{CONNECT_FAILURES, is_connect_failure};
 use hyperverge_protocol::TRACE_CAPABILITY;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use uuid::Uuid;
 
 /// A monitor with regions that are down because they cannot connect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FailingMonitor {
-    pub organisation_id: Uuid,
-    pub monitor_id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub monitor_id: MonitorId,
     pub regions: i64,
     /// When the last of them began to fail.
-    pub since: i64,
+    pub since: Timestamp,
 }
 
 /// A region of a monitor, as its newest check shows it.
@@ -62,11 +63,11 @@ pub async fn failing(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, Sto
 /// The regions that have checked the present revision of each of these monitors.
 pub async fn sources(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, Vec<TraceSource>>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Vec<TraceSource>>, StoreError> {
     let agents = assignments::fleet(tx, organisation_id).await?.agents;
-    let mut found: BTreeMap<Uuid, Vec<TraceSource>> = BTreeMap::new();
+    let mut found: BTreeMap<MonitorId, Vec<TraceSource>> = BTreeMap::new();
     for ((monitor_id, _), check) in results::current(tx, organisation_id, monitor_ids).await? {
         let agent = agents.iter().find(|agent| agent.id == check.assigned_agent);
         let capabilities = agent.iter().flat_map(|agent| &agent.capabilities);
@@ -85,13 +86,13 @@ pub async fn sources(
 /// The open incidents of these monitors besides those of certificates, each with its monitor.
 pub async fn open_incidents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-) -> Result<BTreeMap<Uuid, Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+) -> Result<BTreeMap<MonitorId, IncidentId>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, subject_id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND resolved_at IS NULL
             AND track <> 'certificate' AND subject_id ", texts "$2", "");
-    let subjects: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     let rows = tx.fetch_all(sql, params![organisation_id, subjects]).await?;
     let monitor = |subject: String| subject.parse().unwrap_or_default();
     rows.iter().map(|row| Ok((row.get("id")?, monitor(row.get("subject_id")?)))).collect()

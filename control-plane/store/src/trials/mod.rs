@@ -8,20 +8,21 @@ pub use orders::{UnsignedTrial, open_orders, put_envelope, unsigned};
 use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, TrialId, UserId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use orders::seal;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// A trial to store.
 #[derive(Debug)]
 pub struct NewTrial<'a> {
-    pub organisation_id: Uuid,
-    pub id: Uuid,
-    pub asked_by: Uuid,
-    pub asked_at: i64,
-    pub expires_at: i64,
+    pub organisation_id: OrganisationId,
+    pub id: TrialId,
+    pub asked_by: UserId,
+    pub asked_at: Timestamp,
+    pub expires_at: Timestamp,
     /// The test that it belongs to, and the ms that an agent has from the signature on.
-    pub test: Option<(Uuid, i64)>,
+    pub test: Option<(TrialId, TimeDelta)>,
     /// Whether the agents also send the answers that they get.
     pub preview: bool,
     /// The specification as the order contains it.
@@ -40,9 +41,9 @@ pub struct TrialAnswer {
 /// How many trials a person has asked for after `since`.
 pub async fn recent(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    asked_by: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    asked_by: UserId,
+    since: Timestamp,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
         WHERE organisation_id = $1 AND asked_by = $2 AND asked_at > $3 AND test_id IS NULL";
@@ -53,8 +54,8 @@ pub async fn recent(
 /// How many monitors the tests of an organisation have checked after `since`.
 pub async fn recently_tested(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    since: i64,
+    organisation_id: OrganisationId,
+    since: Timestamp,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
         WHERE organisation_id = $1 AND asked_at > $2 AND test_id IS NOT NULL";
@@ -65,10 +66,10 @@ pub async fn recently_tested(
 /// The trials of a test that may still get an answer.
 pub async fn unanswered(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    test_id: Uuid,
-    now: i64,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    test_id: TrialId,
+    now: Timestamp,
+) -> Result<BTreeSet<TrialId>, StoreError> {
     const SQL: &str = "SELECT DISTINCT id FROM trials
         WHERE organisation_id = $1 AND test_id = $2 AND answer IS NULL AND expires_at > $3";
     let rows = tx.fetch_all(SQL, params![organisation_id, test_id, now]).await?;
@@ -76,7 +77,11 @@ pub async fn unanswered(
 }
 
 /// Deletes trials whose orders have all expired before `old`.
-pub async fn forget(tx: &mut Tx, organisation_id: Uuid, old: i64) -> Result<(), StoreError> {
+pub async fn forget(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    old: Timestamp,
+) -> Result<(), StoreError> {
     const SQL: &str = "DELETE FROM trials WHERE organisation_id = $1 AND id IN
         (SELECT id FROM trials WHERE organisation_id = $1 GROUP BY id HAVING MAX(expires_at) < $2)";
     tx.execute(SQL, params![organisation_id, old]).await.map(drop)
@@ -117,9 +122,9 @@ pub async fn ask(
 /// Stores an agent's first answer, if it was asked.
 pub async fn answer(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
-    id: Uuid,
+    id: TrialId,
     row: &[u8],
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE trials SET answer = $4
@@ -130,8 +135,8 @@ pub async fn answer(
 /// The orders of a trial and their answers, by the regions' names.
 pub async fn answers(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: TrialId,
 ) -> Result<Vec<TrialAnswer>, StoreError> {
     const SQL: &str = "SELECT region, agent_id, answer FROM trials
         WHERE organisation_id = $1 AND id = $2 ORDER BY region";

@@ -8,16 +8,17 @@ use crate::limits::{AGENT_TEST_TRIALS, AGENT_TRIALS};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{OrganisationId, TrialId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// An order that waits for its signature.
 #[derive(Debug)]
 pub struct UnsignedTrial {
-    pub organisation_id: Uuid,
-    pub id: Uuid,
+    pub organisation_id: OrganisationId,
+    pub id: TrialId,
     pub agent_id: String,
     pub region: String,
-    pub expires_at: i64,
+    pub expires_at: Timestamp,
     pub spec_json: Vec<u8>,
     pub preview: bool,
 }
@@ -27,7 +28,7 @@ pub struct UnsignedTrial {
 pub async fn unsigned(
     tx: &mut Tx,
     keys: &Keys,
-    now: i64,
+    now: Timestamp,
     limit: i64,
 ) -> Result<Vec<UnsignedTrial>, StoreError> {
     const SQL: &str = "SELECT t.* FROM (
@@ -41,11 +42,11 @@ pub async fn unsigned(
     let rows = tx.fetch_all(SQL, params![now, limit, AGENT_TEST_TRIALS, AGENT_TRIALS]).await?;
     rows.iter()
         .map(|row| {
-            let (organisation_id, id, agent_id): (Uuid, Uuid, String) =
+            let (organisation_id, id, agent_id): (OrganisationId, TrialId, String) =
                 (row.get("organisation_id")?, row.get("id")?, row.get("agent_id")?);
             let sealed: Vec<u8> = row.get("sealed_order")?;
             let spec_json = open(keys, organisation_id, id, &agent_id, &sealed)?;
-            let (region, wait_ms) = (row.get("region")?, row.get::<Option<i64>>("wait_ms")?);
+            let (region, wait_ms) = (row.get("region")?, row.get::<Option<TimeDelta>>("wait_ms")?);
             let expires_at = wait_ms.map_or(row.get("expires_at")?, |wait_ms| now + wait_ms);
             let preview = row.get::<i64>("wants_preview")? == 1;
             Ok(UnsignedTrial {
@@ -80,25 +81,25 @@ pub async fn open_orders(
     tx: &mut Tx,
     keys: &Keys,
     agent_ids: Vec<String>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<OpenOrder>, StoreError> {
     let sql = crate::among!(tx, "SELECT organisation_id, id, agent_id, sealed_order FROM trials
         WHERE is_signed = 1 AND answer IS NULL AND expires_at > $2 AND agent_id ", texts "$1", "");
     let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
     rows.iter()
         .map(|row| {
-            let (id, agent_id): (Uuid, String) = (row.get("id")?, row.get("agent_id")?);
+            let (id, agent_id): (TrialId, String) = (row.get("id")?, row.get("agent_id")?);
             let sealed: Vec<u8> = row.get("sealed_order")?;
             let envelope = open(keys, row.get("organisation_id")?, id, &agent_id, &sealed)?;
-            Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id, envelope })
+            Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id: id.as_uuid(), envelope })
         })
         .collect()
 }
 
 pub(super) fn seal(
     keys: &Keys,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: TrialId,
     agent: &str,
     plain: &[u8],
 ) -> Vec<u8> {
@@ -107,8 +108,8 @@ pub(super) fn seal(
 
 fn open(
     keys: &Keys,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: TrialId,
     agent: &str,
     sealed: &[u8],
 ) -> Result<Vec<u8>, StoreError> {

@@ -4,16 +4,16 @@
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_protocol::wire::Preview;
 use prost::Message;
-use uuid::Uuid;
 
 /// Stores the preview of an agent, if somebody waits for it.
 pub async fn put(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: TrialId,
     agent: &str,
     preview: &Preview,
 ) -> Result<(), StoreError> {
@@ -27,8 +27,8 @@ pub async fn put(
 pub async fn get(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: TrialId,
     agent: &str,
 ) -> Result<Option<Preview>, StoreError> {
     const SQL: &str = "SELECT sealed_preview FROM trials
@@ -43,12 +43,16 @@ pub async fn get(
 
 /// Deletes the previews of a trial, and refuses later ones. The results go too, because their samples
 /// have a part of the body. An empty one still marks its order as answered.
-pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+pub async fn delete(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: TrialId,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE trials SET wants_preview = 0, sealed_preview = NULL, answer = $3
         WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, id, Vec::<u8>::new()]).await.map(drop)
 }
 
-fn place(organisation: Uuid, id: Uuid, agent: &str) -> String {
+fn place(organisation: OrganisationId, id: TrialId, agent: &str) -> String {
     format!("preview/{organisation}/{id}/{agent}")
 }

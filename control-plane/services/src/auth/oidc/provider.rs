@@ -8,6 +8,8 @@ use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_base::telemetry::chain;
+use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_logging::warn;
 use openidconnect::core::{CoreAuthenticationFlow, CoreClient, CoreProviderMetadata};
 use openidconnect::{
@@ -18,7 +20,6 @@ use openidconnect::{
 use serde::{Deserialize, Serialize};
 use std::pin::Pin;
 use std::sync::Arc;
-use uuid::Uuid;
 
 /// What the browser keeps, encrypted, while the person is at the provider.
 #[derive(Debug, Serialize, Deserialize)]
@@ -26,9 +27,9 @@ pub struct Journey {
     state: String,
     nonce: String,
     verifier: String,
-    began_at: i64,
+    began_at: Timestamp,
     /// The organisation, person and session that asked for a link. `None` for a sign-in.
-    pub linking: Option<(Uuid, Uuid, Uuid)>,
+    pub linking: Option<(OrganisationId, UserId, SessionId)>,
 }
 
 type Client = CoreClient<
@@ -136,7 +137,7 @@ impl Provider {
 impl Journey {
     /// Whether the provider's answer with `state` belongs to this journey, and is in time.
     pub fn is_answered_by(&self, state: &str) -> bool {
-        let age = clock::wall_ms().saturating_sub(self.began_at);
-        state == self.state && age.unsigned_abs() < JOURNEY.as_secs() * 1_000
+        let age = clock::wall_ms().saturating_since(self.began_at);
+        state == self.state && age.as_millis().unsigned_abs() < JOURNEY.as_secs() * 1_000
     }
 }

@@ -8,6 +8,7 @@ use crate::notify::AccountMail;
 use crate::shared::Shared;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::{
     Decision, LocalAccount, Membership, Proof, Refusal, RoleSource, email,
 };
@@ -17,7 +18,6 @@ use hyperverge_control_store::identities::{self, Identity};
 use hyperverge_control_store::links::{self, INVITATION};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{StoreError, Tx};
-use uuid::Uuid;
 
 /// A person who returned from the provider.
 #[expect(missing_debug_implementations, reason = "it holds a refresh token")]
@@ -25,7 +25,7 @@ pub struct Arrival<'a> {
     pub shared: &'a Shared,
     pub settings: &'a OidcSettings,
     /// The organisation that the provider serves.
-    pub organisation: Uuid,
+    pub organisation: OrganisationId,
     pub statement: &'a Statement,
     pub network: Network,
     /// The signed-in person who asked for a link.

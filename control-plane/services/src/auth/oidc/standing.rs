@@ -4,18 +4,18 @@ use crate::limits::PROVIDER_CHECK_MS;
 use crate::notify::AccountMail;
 use crate::shared::Shared;
 use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::{Decision, Membership, Role};
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
 use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, access, organisations};
-use uuid::Uuid;
 
 /// The organisation that the provider serves.
 pub async fn organisation(
     tx: &mut Tx,
     settings: &OidcSettings,
-) -> Result<Option<Uuid>, StoreError> {
+) -> Result<Option<OrganisationId>, StoreError> {
     match settings.organisation.trim() {
         "" => organisations::first(tx).await,
         named => organisations::find(tx, named).await,

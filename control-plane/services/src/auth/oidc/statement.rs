@@ -144,8 +144,9 @@ impl Provider {
 /// Keycloak gives one for half an hour, whose end would look like a person who left.
 pub(super) fn lasts(refresh_token: &str) -> bool {
     let ends_at = payload(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
-    ends_at
-        .is_none_or(|seconds| seconds.saturating_mul(1_000) > clock::wall_ms() + CONFIRMED_FOR_MS)
+    ends_at.is_none_or(|seconds| {
+        seconds.saturating_mul(1_000) > (clock::wall_ms() + CONFIRMED_FOR_MS).as_millis()
+    })
 }
 
 /// The claims of a JWT, without a check of its signature. Null for any other text.

@@ -6,12 +6,12 @@
 
 use super::html::html;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::Outgoing;
 use lettre::Message;
 use lettre::message::header::{Header, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MessageBuilder, MultiPart};
 use std::time::{Duration, SystemTime};
-use uuid::Uuid;
 
 /// What a mail program posts to the `List-Unsubscribe` link (RFC 8058).
 const ONE_CLICK: &str = "List-Unsubscribe=One-Click";
@@ -45,10 +45,10 @@ impl Header for AutoSubmitted {
 
 /// The headers that every mail has.
 pub(super) fn begin(
-    (id, recipient, subject): (Uuid, &str, &str),
+    (id, recipient, subject): (DeliveryId, &str, &str),
     from: &Mailbox,
 ) -> Result<MessageBuilder, LetterError> {
-    let wall_ms = u64::try_from(clock::wall_ms()).unwrap_or(0);
+    let wall_ms = u64::try_from(clock::wall_ms().as_millis()).unwrap_or(0);
     Ok(Message::builder()
         .from(from.clone())
         .to(Mailbox::new(None, recipient.parse()?))
@@ -81,7 +81,7 @@ pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, Lett
     Ok(builder.multipart(body)?)
 }
 
-fn message_id(id: Uuid, from: &Mailbox) -> String {
+fn message_id(id: DeliveryId, from: &Mailbox) -> String {
     format!("<{id}@{}>", from.email.domain())
 }
 
@@ -106,7 +106,7 @@ mod tests {
 
     fn outgoing(headline: &str) -> Outgoing {
         Outgoing {
-            id: Uuid::from_u128(7),
+            id: DeliveryId::from_u128(7),
             channel_name: "on-call".into(),
             recipient: "a@example.com".into(),
             content: Content::Test { at: 0 },
@@ -121,7 +121,7 @@ mod tests {
                 actions: vec![],
             },
             channel_id: None,
-            opening_id: Some(Uuid::from_u128(3)),
+            opening_id: Some(DeliveryId::from_u128(3)),
             reference: None,
             subscription: None,
         }
@@ -135,8 +135,8 @@ mod tests {
     #[test]
     fn headers_hold_what_threads_and_robots_need() {
         let mail = written("[DOWN] x: down");
-        let id = Uuid::from_u128(7);
-        let opening = Uuid::from_u128(3);
+        let id = DeliveryId::from_u128(7);
+        let opening = DeliveryId::from_u128(3);
         for line in [
             format!("Message-ID: <{id}@example.org>"),
             format!("In-Reply-To: <{opening}@example.org>"),

@@ -12,6 +12,7 @@ use crate::notify::sender::{NotifyError, Senders};
 use crate::shared::Shared;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::status_page::{PageKey, Places, SubscriberKind};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::status_subscribers::{self, Queue};
 use hyperverge_control_store::{StoreError, bulk_mails};
 use hyperverge_logging::warn;
@@ -84,7 +85,7 @@ impl Dispatcher<'_> {
         let (shared, senders) = (self.shared, self.senders()?);
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let lease = (now, now + i64::try_from(STATUS_LETTER.as_millis() * 2).unwrap_or(i64::MAX));
+        let lease = (now, now + TimeDelta::from_std(STATUS_LETTER * 2));
         let (whose, limit) = ((self.queue, page), i64::try_from(free).unwrap_or(i64::MAX));
         let budget = shared
             .settings()

@@ -6,6 +6,7 @@ use crate::notify::http;
 use crate::notify::sender::{Progress, Senders};
 use crate::shared::Shared;
 use crate::status::update_for_programs;
+use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{
     AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, Outgoing, Subscription,
     WebhookConfig,
@@ -16,12 +17,11 @@ use hyperverge_control_core::status_page::{
 use hyperverge_control_store::status_subscribers::Letter;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use uuid::Uuid;
 
 /// A message to one address.
 pub(super) struct ToSubscriber {
     /// Each attempt uses the same id.
-    id: Uuid,
+    id: DeliveryId,
     kind: SubscriberKind,
     address: String,
     mail: Message,
@@ -46,12 +46,16 @@ impl ToSubscriber {
         let mut mail = letter(page, post, to.said_at, public_url);
         mail.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
         let key = Sha256::digest(
-            [subscriber.id.as_bytes(), to.post_id.as_bytes(), &to.said_at.to_be_bytes()[..]]
-                .concat(),
+            [
+                subscriber.id.as_bytes(),
+                to.post_id.as_bytes(),
+                &to.said_at.as_millis().to_be_bytes()[..],
+            ]
+            .concat(),
         );
         let update = reported_update(post, to.said_at);
         Self {
-            id: Uuid::from_slice(&key[..16]).unwrap_or_default(),
+            id: DeliveryId::from_slice(&key[..16]).unwrap_or_default(),
             kind: subscriber.kind,
             address: subscriber.address.clone(),
             mail,

@@ -3,9 +3,10 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{OrganisationId, StatusPageId, SubscriberId};
+use hyperverge_control_core::time::Timestamp;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 const CONFIRM: &[u8] = b"status-confirm";
 const LEAVE: &[u8] = b"status-leave";
@@ -13,17 +14,17 @@ const LEAVE: &[u8] = b"status-leave";
 /// Somebody who asked for updates and has not confirmed it. Nothing is stored until then.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingSubscription {
-    pub page: Uuid,
+    pub page: StatusPageId,
     pub address: String,
     /// The link works before this time, ms.
-    pub until: i64,
+    pub until: Timestamp,
 }
 
 /// The subscription that a link ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leaving {
-    pub organisation: Uuid,
-    pub subscriber: Uuid,
+    pub organisation: OrganisationId,
+    pub subscriber: SubscriberId,
 }
 
 impl PendingSubscription {
@@ -64,9 +65,13 @@ mod tests {
     #[test]
     fn a_ticket_opens_only_as_what_it_is() {
         let keys = Keys::generate(&mut hyperverge_control_base::clock::rng());
-        let asked =
-            PendingSubscription { page: Uuid::nil(), address: "a@b.example".into(), until: 7 };
-        let leaving = Leaving { organisation: Uuid::nil(), subscriber: Uuid::max() };
+        let asked = PendingSubscription {
+            page: StatusPageId::nil(),
+            address: "a@b.example".into(),
+            until: 7,
+        };
+        let leaving =
+            Leaving { organisation: OrganisationId::nil(), subscriber: SubscriberId::max() };
         let (confirm, leave) = (asked.seal(&keys), leaving.seal(&keys));
         assert_eq!(PendingSubscription::open(&keys, &confirm), Some(asked));
         assert_eq!(Leaving::open(&keys, &leave), Some(leaving));

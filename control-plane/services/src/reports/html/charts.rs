@@ -53,9 +53,9 @@ pub(super) fn days(days: &[ReportDay]) -> Markup {
 /// The days of one monitor, each by its worst state.
 pub(super) fn strip(days: &[TimeSpent]) -> Markup {
     let class = |day: &TimeSpent| match day {
-        TimeSpent { down: 1.., .. } => "down",
-        TimeSpent { degraded: 1.., .. } => "degraded",
-        TimeSpent { up: 1.., .. } => "up",
+        TimeSpent { down, .. } if down.is_positive() => "down",
+        TimeSpent { degraded, .. } if degraded.is_positive() => "degraded",
+        TimeSpent { up, .. } if up.is_positive() => "up",
         _ => "none",
     };
     let runs = days.chunk_by(|one, next| class(one) == class(next)).scan(0, |end, run| {
