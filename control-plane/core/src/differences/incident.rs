@@ -13,7 +13,7 @@ use crate::incident::{
 use crate::latency::Ending;
 use crate::notification::suppression::Suppression;
 use crate::notification::{Labels, has_labels};
-use crate::recovery::{self, Proof};
+use crate::recovery::{self, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -150,7 +150,14 @@ fn over(
         Closing::new(summary, REASON)
     };
     let recovered_at = end.filter(|(_, ending)| *ending == Ending::Recovered).map(|(at, _)| at);
-    match (Proof::after(recovered_at, incident.started_at, now), end) {
+    match (
+        Proof::from_observation(
+            recovered_at.map(Observation::NormalLatency),
+            incident.started_at,
+            now,
+        ),
+        end,
+    ) {
         _ if !asked.contains(&incident.facts(None).labels) => {
             closing("is not reported any more, because no route asks")
                 .because(recovery::Ending::RuleOff)

@@ -2,7 +2,7 @@
 
 use super::{Closing, Condition, Details, Failure, Open};
 use crate::notification::clean;
-use crate::recovery::{Ending, Proof};
+use crate::recovery::{Ending, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
@@ -27,7 +27,11 @@ pub fn cleared(
     accepted_at: Option<Timestamp>,
     now: Timestamp,
 ) -> Condition {
-    let Some(proof) = Proof::after(accepted_at, open.started_at, now) else {
+    let Some(proof) = Proof::from_observation(
+        accepted_at.map(Observation::AcceptedDelivery),
+        open.started_at,
+        now,
+    ) else {
         return unwatched(name, Ending::Changed);
     };
     let summary = format!("the channel {} no longer fails", clean(name));

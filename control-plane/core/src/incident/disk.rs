@@ -2,7 +2,7 @@
 
 use super::{Closing, Condition, Failure, Open};
 use crate::capacity::NOTIFIED_DAYS;
-use crate::recovery::{Ending, Proof};
+use crate::recovery::{Ending, Observation, Proof};
 use crate::time::Timestamp;
 
 /// The cause of such an incident.
@@ -28,7 +28,9 @@ pub fn condition(
         Some(days) if days <= NOTIFIED_DAYS + MARGIN_DAYS => return Condition::Unseen,
         _ => {
             let summary = "the disk of the database has room again".to_owned();
-            let proof = open.and_then(|open| Proof::after(Some(now), open.started_at, now));
+            let proof = open.and_then(|open| {
+                Proof::from_observation(Some(Observation::FreeDiskSpace(now)), open.started_at, now)
+            });
             return Closing::new(summary, "it will not be full within weeks").if_proven(proof);
         }
     };

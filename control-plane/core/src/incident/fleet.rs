@@ -13,7 +13,7 @@ use crate::correlation::{RegionState, RegionView, SILENT, Scope};
 use crate::ids::RegionId;
 use crate::liveness::{Input, SilentRegion};
 use crate::notification::NoticeKind;
-use crate::recovery::{Ending, Proof};
+use crate::recovery::{Ending, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
@@ -129,7 +129,11 @@ pub fn region_back(
 
 /// The incident began with the last heartbeat, so only a later one counts.
 fn heard(last_heartbeat_at: Option<Timestamp>, open: &Open, now: Timestamp) -> Option<Proof> {
-    Proof::after(last_heartbeat_at, open.started_at + TimeDelta::MILLISECOND, now)
+    Proof::from_observation(
+        last_heartbeat_at.map(Observation::AgentHeartbeat),
+        open.started_at,
+        now,
+    )
 }
 
 fn offline(summary: String, region: &str, since: Timestamp) -> Failure {

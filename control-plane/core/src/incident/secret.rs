@@ -2,7 +2,7 @@
 
 use super::{Closing, Condition, Details, Failure, Open};
 use crate::notification::clean;
-use crate::recovery::{Ending, Proof};
+use crate::recovery::{Ending, Observation, Proof};
 use crate::secrets::source::Manager;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
@@ -36,7 +36,11 @@ pub fn condition(
     let lasting: Vec<_> = stale.iter().filter(|it| refreshes(it) >= FAILED_REFRESHES).collect();
     let Some(first) = lasting.iter().min_by_key(|secret| secret.since) else {
         let Some(open) = open.filter(|_| stale.is_empty()) else { return Condition::Unseen };
-        return match Proof::after(refreshed_at, open.started_at, now) {
+        return match Proof::from_observation(
+            refreshed_at.map(Observation::SecretRefresh),
+            open.started_at,
+            now,
+        ) {
             None => Closing::new(
                 format!("no secret comes from {title} any more"),
                 "they were deleted or changed",

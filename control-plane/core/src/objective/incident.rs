@@ -5,7 +5,7 @@ use super::{Budget, ObjectivePast, ObjectiveSpec};
 use crate::correlation::Verdict;
 use crate::ids::ChannelId;
 use crate::incident::{Closing, Condition, Details, Failure, Open};
-use crate::recovery::{Ending, Proof};
+use crate::recovery::{Ending, Observation, Proof};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
@@ -51,8 +51,9 @@ pub fn condition(
     }
     let good_at = (past.unsuppressed.all.at(now - TimeDelta::MILLISECOND) == State::Up)
         .then_some(now - TimeDelta::MILLISECOND);
-    closing(&format!("has stopped using its error budget too fast. {}", rest(budget)))
-        .if_proven(Proof::after(good_at, open.started_at, now))
+    closing(&format!("has stopped using its error budget too fast. {}", rest(budget))).if_proven(
+        Proof::from_observation(good_at.map(Observation::HealthyObjective), open.started_at, now),
+    )
 }
 
 /// The condition of an objective that does not exist any more.

@@ -4,4 +4,5 @@ mod end;
 mod proof;
 
 pub use end::{End, EndFacts, EndKind, Ending};
+pub(crate) use proof::Observation;
 pub use proof::{FailedRegion, Proof};

@@ -1,7 +1,7 @@
 //! A good observation that is newer than a failure.
 
 use crate::correlation::{RegionState, RegionView};
-use crate::time::Timestamp;
+use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 
 /// Shows that a failure is over. Only an observation makes one, and no recovery is without one.
@@ -16,15 +16,31 @@ pub struct FailedRegion {
 }
 
 impl Proof {
-    /// The proof of the newest good observation, if it is not older than the failure. A failure in
-    /// the future comes from before the clock was set back.
-    pub fn after(good_at: Option<Timestamp>, failed_at: Timestamp, now: Timestamp) -> Option<Self> {
-        good_at.filter(|at| *at >= failed_at || failed_at > now).map(|_| Self(()))
+    /// Returns a proof if `observation` is recent enough to show that the failure has ended.
+    ///
+    /// A failure in the future was recorded before the clock was set back, so any observation is
+    /// newer than that failure.
+    pub(crate) fn from_observation(
+        observation: Option<Observation>,
+        failed_at: Timestamp,
+        now: Timestamp,
+    ) -> Option<Self> {
+        let (observed_at, earliest_valid) = match observation? {
+            // An offline incident starts at the last heartbeat, which must not count as a recovery.
+            Observation::AgentHeartbeat(at) => (at, failed_at + TimeDelta::MILLISECOND),
+            Observation::AcceptedDelivery(at)
+            | Observation::ComparedCheck(at)
+            | Observation::FreeDiskSpace(at)
+            | Observation::HealthyObjective(at)
+            | Observation::NormalLatency(at)
+            | Observation::SecretRefresh(at) => (at, failed_at),
+        };
+        (observed_at >= earliest_valid || earliest_valid > now).then_some(Self(()))
     }
 
     /// The proof of a region that has `failed`, and whose own checks have improved since. If no
     /// region has failed, any that is up will do.
-    pub fn of_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
+    pub(crate) fn of_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
         let has_improved = |view: &RegionView| {
             let before = failed.iter().find(|it| it.region == view.region).map(|it| it.state);
             match (view.state, before) {
@@ -43,5 +59,51 @@ impl FailedRegion {
     pub fn among(regions: &[RegionView], states: &[RegionState]) -> Vec<Self> {
         let failed = regions.iter().filter(|view| states.contains(&view.state));
         failed.map(|view| Self { region: view.region.clone(), state: view.state }).collect()
+    }
+}
+
+/// Evidence that a subject other than a monitor was healthy at the given time.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Observation {
+    /// A channel's receiver accepted a notification.
+    AcceptedDelivery(Timestamp),
+    /// An agent sent a heartbeat.
+    AgentHeartbeat(Timestamp),
+    /// A previously distrusted agent ran a check that was compared with other regions.
+    ComparedCheck(Timestamp),
+    /// The database's disk had enough free space.
+    FreeDiskSpace(Timestamp),
+    /// All monitors of an SLO were up.
+    HealthyObjective(Timestamp),
+    /// A region's response times returned to their baseline.
+    NormalLatency(Timestamp),
+    /// A secret was read from its secret manager.
+    SecretRefresh(Timestamp),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FAILED_AT: Timestamp = Timestamp::from_secs(100);
+    const BEFORE: Timestamp = Timestamp::from_secs(99);
+    const AFTER: Timestamp = Timestamp::from_secs(101);
+
+    fn proves_recovery(observation: Observation, now: Timestamp) -> bool {
+        Proof::from_observation(Some(observation), FAILED_AT, now).is_some()
+    }
+
+    #[test]
+    fn observation_before_failure_only_counts_after_clock_reset() {
+        assert!(!proves_recovery(Observation::AcceptedDelivery(BEFORE), AFTER));
+        assert!(proves_recovery(Observation::AcceptedDelivery(BEFORE), BEFORE));
+        assert_eq!(Proof::from_observation(None, FAILED_AT, BEFORE), None);
+    }
+
+    #[test]
+    fn heartbeat_must_be_strictly_later_than_failure() {
+        assert!(!proves_recovery(Observation::AgentHeartbeat(FAILED_AT), AFTER));
+        assert!(proves_recovery(Observation::AgentHeartbeat(AFTER), AFTER));
+        assert!(proves_recovery(Observation::AcceptedDelivery(FAILED_AT), AFTER));
     }
 }

@@ -6,7 +6,7 @@ use super::concern::is_of;
 use super::{Fault, Input};
 use crate::correlation::{DISTRUSTED, Scope};
 use crate::incident::{Closing, Condition, Failure, Notify};
-use crate::recovery::{Ending, Proof};
+use crate::recovery::{Ending, Observation, Proof};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
@@ -46,7 +46,7 @@ pub fn trusted(
     let looks = input.watches.iter().flat_map(|watch| &watch.seats);
     let compared_at = looks.filter(|look| is_own(&look.agent)).map(|look| look.at).max();
     let reason = "its results count again";
-    match Proof::after(compared_at, since, now) {
+    match Proof::from_observation(compared_at.map(Observation::ComparedCheck), since, now) {
         None => {
             let summary =
                 format!("{name} was distrusted for {after}, and has no checks to compare");
