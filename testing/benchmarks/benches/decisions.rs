@@ -15,33 +15,34 @@ use hyperverge_control_core::correlation::{
     CheckReport, Evaluation, MonitorRegion, Newest, RegionAssignment, Scope, SlotReport, StateRow,
     StreakCounter, Thresholds, Verdict, evaluate, view,
 };
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{self, flap};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::{paging, vantage};
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hint::black_box;
-use uuid::Uuid;
 
-const NOW: i64 = 1_767_225_600_000;
+const NOW: Timestamp = Timestamp::from_millis(1_767_225_600_000);
 const RESULTS: usize = 1_000;
 const MONITORS: u128 = 2_800;
 const REGIONS: [&str; 3] = ["ap-south", "eu-west", "us-east"];
 const THRESHOLDS: Thresholds =
-    Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: 180_000 };
-const INTERVAL_MS: i64 = 60_000;
+    Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: TimeDelta::from_mins(3) };
+const INTERVAL_MS: TimeDelta = TimeDelta::from_mins(1);
 
 fn slots() -> Slots {
-    Slots { anchor_ms: 0, interval_ms: INTERVAL_MS, first_due_ms: None }
+    Slots { anchor_ms: Timestamp::UNIX_EPOCH, interval_ms: INTERVAL_MS, first_due_ms: None }
 }
 
 fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
-    let slot = NOW / INTERVAL_MS - slots_ago;
+    let slot = NOW.div_euclid(INTERVAL_MS) - slots_ago;
     SlotReport::Check(CheckReport {
         slot,
         confirmation: None,
-        started_at: slot * INTERVAL_MS,
+        started_at: Timestamp::UNIX_EPOCH + slot * INTERVAL_MS,
         outcome,
         reason: (outcome != Outcome::Ok).then(|| "connect_refused".to_owned()),
         message: None,
@@ -51,8 +52,9 @@ fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
 
 /// The row after these failures of a region that was steadily up.
 fn after_failures(failures: i64) -> Option<StateRow> {
-    let before = NOW / INTERVAL_MS - failures;
-    let newest = Newest { slot: before - 1, started_at: (before - 1) * INTERVAL_MS };
+    let before = NOW.div_euclid(INTERVAL_MS) - failures;
+    let newest =
+        Newest { slot: before - 1, started_at: Timestamp::UNIX_EPOCH + (before - 1) * INTERVAL_MS };
     let mut track = StreakCounter::new(1, THRESHOLDS, None, Some(newest));
     for ago in (0..failures).rev() {
         track.step(&check(ago, Outcome::Fail), NOW);
@@ -89,9 +91,13 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
         name: name.to_owned(),
         open: None,
         evaluation,
-        group_wait_ms: 5_000,
+        group_wait_ms: TimeDelta::from_secs(5),
         labels: BTreeMap::new(),
-        flap: flap::Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 },
+        flap: flap::Rule {
+            changes: 4,
+            within_ms: TimeDelta::from_mins(30),
+            settle_ms: TimeDelta::from_mins(10),
+        },
         turns: Vec::new(),
         settle_until: None,
         wait_ended_by: None,
@@ -139,7 +145,7 @@ fn candidate(
 ) -> paging::Candidate {
     let intent = change.intent.unwrap();
     paging::Candidate {
-        incident_id: Uuid::from_u128(number),
+        incident_id: IncidentId::from_u128(number),
         subject: SubjectKind::Monitor,
         name: format!("shop-{number}"),
         verdict: evaluation.verdict,
@@ -176,7 +182,7 @@ fn candidate(
         },
         parents: Vec::new(),
         interval_ms: INTERVAL_MS,
-        recheck_ms: INTERVAL_MS + 10_000,
+        recheck_ms: INTERVAL_MS + TimeDelta::from_secs(10),
         suppression: None,
     }
 }
@@ -186,7 +192,7 @@ fn watch(number: u128) -> vantage::Watch {
         host: format!("shop-{number}.example"),
         network: Some("198.51.100.0/24".to_owned()),
         needed: 2,
-        settles_ms: 25_000,
+        settles_ms: TimeDelta::from_secs(25),
         seats: REGIONS
             .iter()
             .map(|region| vantage::Look {

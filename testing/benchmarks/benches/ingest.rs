@@ -30,6 +30,8 @@ use ed25519_dalek::SigningKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_control_gateway::ingest::{IngestHandle, Source, ingest};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, NewAgent};
@@ -51,7 +53,6 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// Rows of one batch: one slot of each monitor.
 const ROWS: usize = 1_000;
@@ -75,10 +76,10 @@ struct Bench {
     shared: Arc<Shared>,
     ingest: IngestHandle,
     agents: Vec<Agent>,
-    monitors: Vec<Uuid>,
+    monitors: Vec<MonitorId>,
     first_slot: i64,
     /// Between two slots.
-    interval_ms: i64,
+    interval_ms: TimeDelta,
 }
 
 fn url(dir: &Path) -> String {
@@ -109,7 +110,7 @@ impl Bench {
                 region_id: agent.source.region_id,
                 agent_id: agent.source.agent_id.clone(),
                 undated: false,
-                received_at: slot * 1_000,
+                received_at: Timestamp::from_secs(slot),
                 complete_through: None,
             };
             let began = clock::monotonic();
@@ -123,15 +124,20 @@ impl Bench {
 
     /// Agents that look each second, for a long time now.
     async fn new(agents: usize) -> Self {
-        Self::of(agents, ROWS, 1_000, PAST_SLOTS * 1_000).await
+        Self::of(agents, ROWS, TimeDelta::from_secs(1), TimeDelta::from_secs(PAST_SLOTS)).await
     }
 
     /// Agents that look so often that a run is over before its slots are history.
     async fn lively(monitors: usize) -> Self {
-        Self::of(1, monitors, 1, 60_000).await
+        Self::of(1, monitors, TimeDelta::from_millis(1), TimeDelta::from_mins(1)).await
     }
 
-    async fn of(agents: usize, monitors: usize, interval_ms: i64, past_ms: i64) -> Self {
+    async fn of(
+        agents: usize,
+        monitors: usize,
+        interval_ms: TimeDelta,
+        past_ms: TimeDelta,
+    ) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = match std::env::var("DATABASE_URL") {
             Ok(url) => emptied(&url).await,
@@ -141,8 +147,10 @@ impl Bench {
         let shared = Arc::new(Shared::new(store, keys, Settings::default()));
         let organisation = clock::new_id();
         let mut tx = shared.store.begin().await.unwrap();
-        let first_slot = (tx.now().await.unwrap() - past_ms) / interval_ms;
-        organisations::insert(&mut tx, organisation, "acme", 1).await.unwrap();
+        let first_slot = (tx.now().await.unwrap() - past_ms).div_euclid(interval_ms);
+        organisations::insert(&mut tx, organisation, "acme", Timestamp::from_millis(1))
+            .await
+            .unwrap();
         let mut enrolled = Vec::new();
         for index in 0..agents {
             enrolled.push(enrol(&mut tx, organisation, index).await);
@@ -156,7 +164,16 @@ impl Bench {
             );
             let spec = MonitorSpec::from_json(json.as_bytes()).unwrap();
             let id = clock::new_id();
-            monitors::insert(&mut tx, &shared.keys, organisation, id, &spec, 1).await.unwrap();
+            monitors::insert(
+                &mut tx,
+                &shared.keys,
+                organisation,
+                id,
+                &spec,
+                Timestamp::from_millis(1),
+            )
+            .await
+            .unwrap();
             for agent in &enrolled {
                 assign(&mut tx, agent, id, first_slot, interval_ms).await;
             }
@@ -200,7 +217,7 @@ impl Bench {
             boot_id: vec![1; 16].into(),
             lane: Lane::Live.into(),
             number,
-            complete_through_ms: Some(slot * interval_ms),
+            complete_through_ms: Some(slot * interval_ms.as_millis()),
             rows: rows.collect(),
             ..ResultBatch::default()
         };
@@ -272,13 +289,21 @@ impl Bench {
 
 async fn enrol(
     tx: &mut hyperverge_control_store::Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     index: usize,
 ) -> Agent {
     let key = SigningKey::from_bytes(&[index as u8 + 1; 32]);
     let public_key = key.verifying_key();
     let (region_id, agent_id) = (clock::new_id(), Fingerprint::of(&public_key).to_string());
-    regions::insert(tx, organisation_id, region_id, &format!("region-{index}"), 1).await.unwrap();
+    regions::insert(
+        tx,
+        organisation_id,
+        region_id,
+        &format!("region-{index}"),
+        Timestamp::from_millis(1),
+    )
+    .await
+    .unwrap();
     let new = NewAgent {
         organisation_id,
         id: &agent_id,
@@ -287,7 +312,7 @@ async fn enrol(
         host_name: "bench",
         version: "0.1.0",
     };
-    agents::enroll(tx, &new, 1).await.unwrap();
+    agents::enroll(tx, &new, Timestamp::from_millis(1)).await.unwrap();
     Agent {
         key,
         source: Source {
@@ -305,9 +330,9 @@ async fn enrol(
 async fn assign(
     tx: &mut hyperverge_control_store::Tx,
     agent: &Agent,
-    monitor_id: Uuid,
+    monitor_id: MonitorId,
     first_slot: i64,
-    interval_ms: i64,
+    interval_ms: TimeDelta,
 ) {
     let assignment = Assignment {
         monitor_id,
@@ -315,9 +340,9 @@ async fn assign(
         agent_id: agent.source.agent_id.clone(),
         revision: 1,
         first_slot,
-        anchor_ms: 0,
+        anchor_ms: Timestamp::UNIX_EPOCH,
         interval_ms,
-        assigned_at: 1,
+        assigned_at: Timestamp::from_millis(1),
         ended_at: None,
         last_slot: None,
         predecessor_through: None,
@@ -332,8 +357,8 @@ fn failed(well: ResultRow) -> ResultRow {
     ResultRow { outcome: Outcome::Fail.into(), reason: "connect_refused".to_owned(), ..well }
 }
 
-fn row(monitor_id: Uuid, slot: i64, interval_ms: i64) -> ResultRow {
-    let due_us = slot * interval_ms * 1_000;
+fn row(monitor_id: MonitorId, slot: i64, interval_ms: TimeDelta) -> ResultRow {
+    let due_us = slot * interval_ms.as_millis() * 1_000;
     ResultRow {
         monitor_id: bytes::Bytes::copy_from_slice(monitor_id.as_bytes()),
         revision: 1,
@@ -358,21 +383,21 @@ fn row(monitor_id: Uuid, slot: i64, interval_ms: i64) -> ResultRow {
 }
 
 /// What is stored of [`row`].
-fn new_result(monitor_id: Uuid, slot: i64) -> NewResult {
-    let due_us = slot * 1_000_000;
+fn new_result(monitor_id: MonitorId, slot: i64) -> NewResult {
+    let due_us = Timestamp::from_secs(slot).to_micros();
     NewResult {
         monitor_id,
         revision: 1,
         slot,
         due_us,
-        started_us: due_us + 1_000,
-        ended_us: due_us + 90_000,
+        started_us: due_us + Micros::from_millis(1),
+        ended_us: due_us + Micros::from_millis(90),
         outcome: 1,
-        resolve_us: Some(900),
-        connect_us: Some(20_000),
-        tls_us: Some(41_000),
-        processing_us: Some(26_000),
-        transfer_us: Some(100),
+        resolve_us: Some(Micros::from_micros(900)),
+        connect_us: Some(Micros::from_micros(20_000)),
+        tls_us: Some(Micros::from_micros(41_000)),
+        processing_us: Some(Micros::from_micros(26_000)),
+        transfer_us: Some(Micros::from_micros(100)),
         address: Some("192.0.2.7:443".to_owned()),
         status: Some(200),
         certificate_expires_s: Some(1_900_000_000),

@@ -12,8 +12,10 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::history::Through;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
+use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::uptime::Timeline;
 use hyperverge_control_store::results::{self, Origin};
 use hyperverge_control_store::segments::{self, PackedDay};
@@ -25,7 +27,6 @@ use rand::{RngExt, SeedableRng};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous};
 use sqlx::{AssertSqlSafe, Connection};
 use std::time::{Duration, Instant};
-use uuid::Uuid;
 
 const MONITORS: usize = 10_000;
 const REGIONS: usize = 5;
@@ -50,22 +51,26 @@ fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
     let anchor = random.random_range(0..interval * 1_000) * 1_000;
     (0..86_400 / interval)
         .map(|slot| {
-            let due_us = day * DAY_US + anchor + slot * interval * 1_000_000;
+            let due_us = day * DAY_US.as_micros() + anchor + slot * interval * 1_000_000;
             let phases = means.map(|mean| (mean * (0.2 * normal(random)).exp()) as i64);
             let started_us = due_us + random.random_range(0..4) * 1_000;
             let ended_us = started_us + phases.iter().sum::<i64>() + random.random_range(20..90);
-            let received_at = ended_us / 1_000 + random.random_range(5..1_100);
-            let [resolve_us, connect_us, tls_us, processing_us, transfer_us] = phases.map(Some);
+            let received_at =
+                Timestamp::from_millis(ended_us / 1_000 + random.random_range(5..1_100));
+            let [resolve_us, connect_us, tls_us, processing_us, transfer_us] =
+                phases.map(Micros::from_micros).map(Some);
             StoredCheck {
                 agent_id: agent_id.clone(),
                 received_at,
-                through: Through::Said(received_at - random.random_range(100..1_500)),
+                through: Through::Said(
+                    received_at - TimeDelta::from_millis(random.random_range(100..1_500)),
+                ),
                 row: NewResult {
                     revision: 1,
                     slot: due_us / (interval * 1_000_000),
-                    due_us,
-                    started_us,
-                    ended_us,
+                    due_us: TimestampMicros::from_micros(due_us),
+                    started_us: TimestampMicros::from_micros(started_us),
+                    ended_us: TimestampMicros::from_micros(ended_us),
                     outcome: 1,
                     resolve_us,
                     connect_us,
@@ -146,8 +151,8 @@ impl Timed {
 async fn fill(
     store: &Store,
     dir: &std::path::Path,
-    organisation: Uuid,
-    monitors: &[Uuid],
+    organisation: OrganisationId,
+    monitors: &[MonitorId],
     today: i64,
 ) {
     let mut random = StdRng::seed_from_u64(7);
@@ -155,7 +160,7 @@ async fn fill(
     let mut regions = Vec::new();
     for index in 0..REGIONS {
         let (id, name) = (clock::new_id(), format!("region-{index}"));
-        regions::insert(&mut tx, organisation, id, &name, 1).await.unwrap();
+        regions::insert(&mut tx, organisation, id, &name, Timestamp::from_millis(1)).await.unwrap();
         regions.push(id);
     }
     for monitor in monitors {
@@ -216,13 +221,13 @@ async fn copy(dir: &std::path::Path, day: i64, series: usize) {
 
 async fn chart(
     tx: &mut Tx,
-    organisation: Uuid,
-    monitor: Uuid,
-    until_us: i64,
-    step_us: i64,
+    organisation: OrganisationId,
+    monitor: MonitorId,
+    until_us: TimestampMicros,
+    step_us: Micros,
     points: usize,
 ) {
-    let from_us = (until_us - step_us * points as i64) / step_us * step_us;
+    let from_us = (until_us - step_us * points as i64).floor(step_us);
     for series in series::of_monitor(tx, organisation, monitor, None).await.unwrap() {
         let chart = charts::chart(tx, &series, from_us, step_us, points).await.unwrap();
         assert!(chart.successes().1 > 0);
@@ -233,8 +238,8 @@ async fn chart(
 async fn charts_of_many(dir: &std::path::Path) {
     let store = open(dir, "charts.db").await;
     let organisation = clock::new_id();
-    let monitors: Vec<Uuid> = (0..MONITORS).map(|_| clock::new_id()).collect();
-    let today = day_of(store.now().await.unwrap() * 1_000);
+    let monitors: Vec<MonitorId> = (0..MONITORS).map(|_| clock::new_id()).collect();
+    let today = day_of(store.now().await.unwrap().to_micros());
     let began = clock::monotonic();
     fill(&store, dir, organisation, &monitors, today).await;
     println!(
@@ -243,7 +248,7 @@ async fn charts_of_many(dir: &std::path::Path) {
         began.elapsed().as_secs_f64()
     );
     println!("| | p50 ms | p95 ms |\n|---|---|---|");
-    let until_us = today * DAY_US;
+    let until_us = TimestampMicros::UNIX_EPOCH + today * DAY_US;
     for (name, step_us, points) in [
         ("24 hours", DAY_US / 288, 288),
         ("7 days", DAY_US / 48, 336),
@@ -264,14 +269,17 @@ async fn charts_of_many(dir: &std::path::Path) {
     let mut timed = Timed("uptime of 100 monitors, 90 days", Vec::new());
     for some in monitors.chunks(100) {
         let mut tx = store.read().await.unwrap();
-        let (from, until) = ((today - DAYS) * 86_400_000, today * 86_400_000);
+        let until = until_us.to_millis();
+        let from = until - TimeDelta::from_days(DAYS);
         let began = clock::monotonic();
         let changes =
             uptime::changes(&mut tx, organisation, some.to_vec(), &(from..until)).await.unwrap();
         for changes in changes.values() {
             for day in 0..DAYS {
-                let begin = from + day * 86_400_000;
-                std::hint::black_box(Timeline::of(changes).spent(begin..begin + 86_400_000));
+                let begin = from + TimeDelta::from_days(day);
+                std::hint::black_box(
+                    Timeline::of(changes).spent(begin..begin + TimeDelta::from_days(1)),
+                );
             }
         }
         timed.1.push(began.elapsed());
@@ -307,7 +315,7 @@ async fn compaction_speed(dir: &std::path::Path) {
             complete_through: None,
         };
         let monitor_id = clock::new_id();
-        let made = day(&mut random, day_of(now * 1_000) - 2, 30);
+        let made = day(&mut random, day_of(now.to_micros()) - 2, 30);
         let rows: Vec<NewResult> =
             made.into_iter().take(1_440).map(|one| NewResult { monitor_id, ..one.row }).collect();
         checks += results::insert(&mut tx, &origin, &rows).await.unwrap();
@@ -325,7 +333,7 @@ async fn compaction_speed(dir: &std::path::Path) {
         let mut packed = Vec::new();
         let mut checks = 0;
         for series in &due {
-            let one = compaction::pack(&mut tx, series, now * 1_000, 5_000).await.unwrap();
+            let one = compaction::pack(&mut tx, series, now.to_micros(), 5_000).await.unwrap();
             checks += one.checks;
             packed.push(one);
             if checks >= 5_000 {

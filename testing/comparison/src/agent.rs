@@ -10,6 +10,7 @@ use crate::plane::Plane;
 use crate::process::{self, PROBER_CORE, Program, on};
 use crate::tally::{CheckRow, Gap, Tally};
 use anyhow::Context;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -172,8 +173,8 @@ impl Run {
     fn slots_within(&self, gap: &Gap) -> u64 {
         let slots = monitors::slots(gap.monitor, self.interval_ms, self.monitor_count);
         // Both ends as `rows` takes them: from the first millisecond to before the last.
-        let first = gap.first.max(slots.first_after(self.from_ms - 1));
-        let last = gap.last.min(slots.first_after(self.to_ms - 1) - 1);
+        let first = gap.first.max(slots.first_after(Timestamp::from_millis(self.from_ms - 1)));
+        let last = gap.last.min(slots.first_after(Timestamp::from_millis(self.to_ms - 1)) - 1);
         u64::try_from(last - first + 1).unwrap_or(0)
     }
 }

@@ -7,6 +7,8 @@ use crate::clock;
 use bytes::Bytes;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::frame;
 use hyperverge_protocol::identity::Fingerprint;
@@ -105,9 +107,9 @@ impl Workload {
             revision: 1,
             spec_json: spec.to_string().into(),
             traceparent: false,
-            anchor_ms: slots.anchor_ms,
+            anchor_ms: slots.anchor_ms.as_millis(),
             interval_ms: self.interval_ms,
-            first_slot: slots.first_after(starts_ms),
+            first_slot: slots.first_after(Timestamp::from_millis(starts_ms)),
             first_due_ms: None,
         }
     }
@@ -115,13 +117,19 @@ impl Workload {
 
 /// When the slots of monitor `index` among `count` are due.
 pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
-    Slots::spread(id(index), i64::try_from(interval_ms).unwrap_or(i64::MAX), 0, 1).on_tick(count)
+    Slots::spread(
+        MonitorId::from_uuid(id(index)),
+        TimeDelta::from_millis(i64::try_from(interval_ms).unwrap_or(i64::MAX)),
+        0,
+        1,
+    )
+    .on_tick(count)
 }
 
 /// How late something came at `at_ms`, as the nearest of `slots` is due by the wall clock.
 pub(crate) fn late_ms(slots: Slots, at_ms: f64) -> f64 {
-    let interval = slots.interval_ms as f64;
-    let since = (at_ms - slots.anchor_ms as f64).rem_euclid(interval);
+    let interval = slots.interval_ms.as_millis() as f64;
+    let since = (at_ms - slots.anchor_ms.as_millis() as f64).rem_euclid(interval);
     if since > interval / 2.0 { since - interval } else { since }
 }
 

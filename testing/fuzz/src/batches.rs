@@ -2,22 +2,34 @@
 
 use crate::Target;
 use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::ids::{BootId, ConfirmationId, MonitorId};
 use hyperverge_control_core::results::{AssignedSlots, ConfirmationOrder, RowValidator};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Details;
 use hyperverge_protocol::wire::{self, MissedSlots, ResultBatch, ResultRow};
 use prost::Message;
-use uuid::Uuid;
 
-const ID: Uuid = Uuid::from_u128(7);
-const NOW_MS: i64 = 100_000;
+const ID: MonitorId = MonitorId::from_u128(7);
+const NOW_MS: Timestamp = Timestamp::from_millis(100_000);
 
 pub(crate) fn target() -> Target {
-    let (slots, last_slot) = (Slots::new(0, 1_000), None);
+    let (slots, last_slot) = (Slots::new(Timestamp::UNIX_EPOCH, TimeDelta::from_secs(1)), None);
     let assigned = AssignedSlots { monitor_id: ID, revision: 1, slots, first_slot: 0, last_slot };
-    let order = ConfirmationOrder { monitor_id: ID, revision: 1, failures: 2, asked_at: 0 };
+    let order = ConfirmationOrder {
+        monitor_id: ID,
+        revision: 1,
+        failures: 2,
+        asked_at: Timestamp::UNIX_EPOCH,
+    };
     // Rows are dated, or count from a boot of their host.
-    let validators = [None, Some(ID)]
-        .map(|boot| RowValidator::new([assigned], [(ID, order)].into(), boot, NOW_MS));
+    let validators = [None, Some(BootId::from_uuid(ID.as_uuid()))].map(|boot| {
+        RowValidator::new(
+            [assigned],
+            [(ConfirmationId::from_uuid(ID.as_uuid()), order)].into(),
+            boot,
+            NOW_MS,
+        )
+    });
     let run = move |input: &[u8]| {
         let Ok(ResultBatch { rows, missed, .. }) = ResultBatch::decode(input) else { return false };
         let mut accepted = 0;

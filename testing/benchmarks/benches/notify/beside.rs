@@ -8,6 +8,7 @@ use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_services::notify::Pace;
 use hyperverge_control_store::deliveries::{self, NewDelivery};
@@ -15,7 +16,6 @@ use hyperverge_ports::ReservedPort;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::process::Command;
-use uuid::Uuid;
 
 /// What missed its goal.
 pub(crate) async fn run() -> Option<String> {
@@ -34,7 +34,7 @@ pub(crate) fn event(number: usize) -> Notice {
 }
 
 /// Commits the events as the correlator does, and wakes the notifier.
-pub(crate) async fn commit(stage: &Stage, channels: &[Uuid], events: Vec<usize>) {
+pub(crate) async fn commit(stage: &Stage, channels: &[ChannelId], events: Vec<usize>) {
     let mut tx = stage.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let notices: Vec<Notice> = events.into_iter().map(event).collect();
