@@ -2,6 +2,7 @@
 
 pub use hyperverge_control_services::limits::*;
 
+use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// The timeout of a shutdown. Unfinished work is then abandoned.
@@ -63,7 +64,7 @@ pub const INGEST_ATTEMPTS: u32 = 4;
 /// When an agent whose batch could not be stored may send it again.
 pub const INGEST_RETRY_AFTER: Duration = Duration::from_millis(1_000);
 /// Without a gateway for longer than this, the records of all monitors are computed again, ms.
-pub const ABSENCE_MS: i64 = 3_000;
+pub const ABSENCE_MS: TimeDelta = TimeDelta::from_secs(3);
 /// Open orders for confirmation checks that one poll of a gateway reads, for all its sessions.
 pub const CONFIRMATION_ORDERS_READ: i64 = 20_000;
 

@@ -1,16 +1,17 @@
 //! Announces the occurrences of repeating maintenance windows on status pages, as planned work.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::StatusPostId;
 use hyperverge_control_core::status_page::PageKey;
 use hyperverge_control_core::status_page::announcement::{
     AHEAD_MS, Occurrence, Step, Window, steps, withdrawal,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::status_pages::{
     self, STATUS_PAGES, STATUS_POSTS, StoredPage, StoredPost, announcements,
 };
 use hyperverge_control_store::{Record, StoreError, Tx, monitors, status_subscribers};
-use uuid::Uuid;
 
 /// Compares what each page has announced with its windows, and writes the difference.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
@@ -94,7 +95,12 @@ async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> 
     }
 }
 
-async fn announce(tx: &mut Tx, key: PageKey, one: &Occurrence, now: i64) -> Result<(), StoreError> {
+async fn announce(
+    tx: &mut Tx,
+    key: PageKey,
+    one: &Occurrence,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     let (PageKey { organisation_id, page_id }, id) = (key, clock::new_id());
     announcements::add(tx, key, one, id).await?;
     let post = one.post(id, now);
@@ -114,7 +120,7 @@ async fn announce(tx: &mut Tx, key: PageKey, one: &Occurrence, now: i64) -> Resu
 async fn post(
     tx: &mut Tx,
     key: PageKey,
-    id: Option<Uuid>,
+    id: Option<StatusPostId>,
 ) -> Result<Option<StoredPost>, StoreError> {
     STATUS_POSTS.lock_some(tx, key.organisation_id, id).await
 }

@@ -2,6 +2,7 @@
 
 use crate::table::CAPACITY;
 use hyperverge_control_core::capacity::Measured;
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::incident::disk;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::shared::Shared;
@@ -9,13 +10,12 @@ use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{StoreError, organisations, size};
 use hyperverge_logging::warn;
 use serde_json::json;
-use uuid::Uuid;
 
 /// The subject of the incident.
 const NAME: &str = "control-plane";
 
 /// Measures the database. Notifies people if this process holds the lease.
-pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
+pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.read().await?;
     let size = size::size(&mut tx, settings.sqlite_file().as_deref()).await?;
@@ -29,7 +29,7 @@ pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
 
 async fn notify(
     shared: &Shared,
-    holder: Uuid,
+    holder: ProcessId,
     measured: &Measured,
     days: Option<i64>,
 ) -> Result<(), StoreError> {

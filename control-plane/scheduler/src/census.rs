@@ -19,7 +19,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     show(shared, INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await?;
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    shared.metrics.results_behind_seconds.set(states::lag(&mut tx, None, now).await? / 1_000);
+    shared.metrics.results_behind_seconds.set(states::lag(&mut tx, None, now).await?.as_secs());
     Ok(())
 }
 

@@ -5,6 +5,7 @@
 use crate::task::{Outcome, Process, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Track;
 use hyperverge_control_core::incident::certificate::{Input, Warned, plan};
 use hyperverge_control_core::subject::SubjectKind;
@@ -14,7 +15,6 @@ use hyperverge_control_store::certificates::{self, MonitorKey};
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::{StoreError, Tx, states, upgrades};
 use serde_json::json;
-use uuid::Uuid;
 
 /// Monitors of one round.
 const PAGE: i64 = 200;
@@ -57,15 +57,15 @@ pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, Sto
 
 /// What changes for one monitor.
 struct MonitorChange {
-    monitor_id: Uuid,
+    monitor_id: MonitorId,
     warned: Option<Warned>,
     incident: Option<NewChange>,
 }
 
 async fn write(
     shared: &Shared,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    ids: Vec<MonitorId>,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut tx = shared.store.begin().await?;
     states::lock(&mut tx, organisation_id, ids.clone()).await?;
@@ -83,13 +83,13 @@ async fn write(
 async fn decide(
     tx: &mut Tx,
     shared: &Shared,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorChange>, StoreError> {
     let (settings, now, kind) = (shared.settings(), tx.now().await?, SubjectKind::Monitor);
     let is_upgraded = upgrades::made_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
     let is_on = settings.certificates.warns(is_upgraded);
-    let subjects = ids.iter().map(Uuid::to_string).collect();
+    let subjects = ids.iter().map(MonitorId::to_string).collect();
     let mut open = incidents::open_on(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::verdicts(tx, organisation_id, ids.clone()).await?;
     let mut seen = certificates::seen(tx, organisation_id, ids.clone()).await?;

@@ -1,13 +1,13 @@
 //! Reports a channel that keeps failing through the other channels, and catches up when it works again.
 
 use crate::table::CHANNELS;
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_services::evaluation::evaluate_channel;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
-use uuid::Uuid;
 
 /// Checks every channel, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
+pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     if CHANNELS.lease(&mut tx, holder).await?.is_none() {
         return Ok(());

@@ -11,6 +11,8 @@ use crate::table::COMPACTION;
 use crate::task::{Outcome, Process, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::correlation::Thresholds;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, ProcessId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::uptime::{VerdictChange, rebuild};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::compaction::{self, PackedChecks};
@@ -19,16 +21,14 @@ use hyperverge_control_store::sealing::RedactionStep;
 use hyperverge_control_store::{StoreError, Tx, history, monitors, results, uptime};
 use hyperverge_logging::info;
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
-use uuid::Uuid;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// What a process remembers between rounds.
 #[derive(Debug, Default)]
 pub struct Progress {
     /// The monitor whose old results are being converted.
-    monitor: Option<Uuid>,
+    monitor: Option<MonitorId>,
     /// Results that were converted since the last log line.
     converted: u64,
 }
@@ -47,7 +47,7 @@ impl Worker for Compactor {
 /// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
 pub async fn round(
     shared: &Shared,
-    holder: Uuid,
+    holder: ProcessId,
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.begin().await?;
@@ -78,10 +78,10 @@ async fn redact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
 async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = now - millis(COMPACTION_INTERVAL);
+    let due = now - TimeDelta::from_std(COMPACTION_INTERVAL);
     let all = compaction::due(&mut tx, due, COMPACTED_SERIES).await?;
     let (mut packed, mut checks) = (Vec::new(), 0);
-    let before_us = (now - millis(COMPACTED_AFTER)) * 1_000;
+    let before_us = (now - TimeDelta::from_std(COMPACTED_AFTER)).to_micros();
     for series in &all {
         // Pack a series whole. Packing a part would repeat the work for the same day.
         let one = compaction::pack(&mut tx, series, before_us, COMPACTED_CHECKS).await?;
@@ -133,7 +133,7 @@ async fn convert(
         }
         return Ok(false);
     };
-    let [organisation_id, monitor_id, _] = packed.place;
+    let (organisation_id, monitor_id, _) = packed.place;
     let is_new = {
         let progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         progress.monitor != Some(monitor_id)
@@ -171,8 +171,8 @@ async fn convert(
 /// Rebuilds the monitor's verdicts from before they were recorded, from its results and incidents.
 async fn earlier_verdicts(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
 ) -> Result<Vec<VerdictChange>, StoreError> {
     let now = tx.now().await?;
     let revisions = history::revisions(tx, organisation_id, monitor_id, now).await?;
@@ -181,8 +181,4 @@ async fn earlier_verdicts(
     let watched = results::watched(tx, organisation_id, monitor_id, gap_ms).await?;
     let incidents = uptime::past_incidents(tx, organisation_id, monitor_id).await?;
     Ok(rebuild(&watched, &incidents))
-}
-
-fn millis(duration: Duration) -> i64 {
-    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }

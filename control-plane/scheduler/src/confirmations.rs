@@ -83,8 +83,8 @@ fn sign(order: &UnsignedOrder, key: &SigningKey) -> Result<Vec<u8>, IdentityErro
         monitor_id: Bytes::copy_from_slice(order.monitor_id.as_bytes()),
         revision: order.revision.unsigned_abs(),
         failures: order.failures,
-        asked_ms: order.asked_at,
-        expires_ms: order.expires_at,
+        asked_ms: order.asked_at.as_millis(),
+        expires_ms: order.expires_at.as_millis(),
     };
     let payload = wire.encode_to_vec().into();
     Ok(envelope::seal(Purpose::BurstOrder, payload, key).encode_to_vec())

@@ -2,6 +2,7 @@
 
 pub use hyperverge_control_services::limits::*;
 
+use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// Checks of one series, and series, that are packed in one transaction, so that results wait less than 100 ms.
@@ -88,4 +89,4 @@ pub const TRACE_FAILING: i64 = 20_000;
 /// Those of them whose traces one round plans.
 pub const TRACE_MONITORS: usize = 200;
 /// How often a monitor that still fails is examined for a new address.
-pub const TRACE_REVIEW_MS: i64 = 60_000;
+pub const TRACE_REVIEW_MS: TimeDelta = TimeDelta::from_mins(1);

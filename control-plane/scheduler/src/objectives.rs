@@ -2,14 +2,16 @@
 //! (`hyperverge_control_core::objective`).
 
 use crate::table::OBJECTIVES;
-use hyperverge_api_types::{ErrorBudget, ObjectiveState, Timestamp};
+use hyperverge_api_types::{ErrorBudget, ObjectiveState, Timestamp as ApiTimestamp};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ChannelId, IncidentId, ObjectiveId, OrganisationId};
 use hyperverge_control_core::incident::{Condition, Open};
 use hyperverge_control_core::objective::burn::{self, LOOK_BACK_MS, RULES};
 use hyperverge_control_core::objective::{Budget, ObjectivePast, ObjectiveSpec, incident};
 use hyperverge_control_core::paging::RecipientResolver;
 use hyperverge_control_core::selection::KnownMonitor;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::elapsed;
 use hyperverge_control_services::objectives::{Audience, past};
 use hyperverge_control_services::shared::Shared;
@@ -19,7 +21,6 @@ use hyperverge_control_store::{StoreError, Tx, channels, definitions, pasts};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// After reading for this long, a round renews its lease before each objective.
 const RENEWAL: Duration = Duration::from_secs(3);
@@ -37,10 +38,10 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     outcome
 }
 
-async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
+async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
     // Ranges leave out their end, but a change of this very millisecond must count.
-    let now = tx.now().await? + 1;
+    let now = tx.now().await? + TimeDelta::MILLISECOND;
     let all: Vec<StoredObjective> = definitions::find(&mut tx, organisation, None).await?;
     for open in incidents::open_platform_incidents(&mut tx, organisation).await? {
         let Some(id) = open.subject_id.parse().ok().filter(|_| open.subject_kind == KIND) else {
@@ -79,7 +80,9 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
             };
             let mut state = state(spec, past, &budget, now);
             state.incident =
-                follow(&mut tx, organisation, (*id, &spec.name), Some(&state), condition).await?;
+                follow(&mut tx, organisation, (*id, &spec.name), Some(&state), condition)
+                    .await?
+                    .map(IncidentId::as_uuid);
             objectives::save_state(&mut tx, organisation, objective, &state).await?;
         }
         tx.commit().await?;
@@ -90,11 +93,11 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
 /// The past of an objective, and the channels for which it is no news although it is for others.
 async fn read(
     shared: &Shared,
-    organisation: Uuid,
+    organisation: OrganisationId,
     spec: &ObjectiveSpec,
     (known, recipients): (&[KnownMonitor], &RecipientResolver),
-    range: &Range<i64>,
-) -> Result<(ObjectivePast, BTreeSet<Uuid>), StoreError> {
+    range: &Range<Timestamp>,
+) -> Result<(ObjectivePast, BTreeSet<ChannelId>), StoreError> {
     let (members, mut audience) =
         (spec.selection().members(known, range), Audience::of(spec, recipients));
     let whole =
@@ -110,21 +113,26 @@ async fn read(
 }
 
 /// A transaction that has taken or renewed the lease.
-async fn leased(shared: &Shared, organisation: Uuid) -> Result<Option<Tx>, StoreError> {
+async fn leased(shared: &Shared, organisation: OrganisationId) -> Result<Option<Tx>, StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = OBJECTIVES.lease_of(&mut tx, organisation, shared.run).await?;
     Ok(lease.map(|_| tx))
 }
 
-fn state(spec: &ObjectiveSpec, past: &ObjectivePast, budget: &Budget, now: i64) -> ObjectiveState {
+fn state(
+    spec: &ObjectiveSpec,
+    past: &ObjectivePast,
+    budget: &Budget,
+    now: Timestamp,
+) -> ObjectiveState {
     let window = spec.range(now);
     let rate = |ms| (elapsed(ms), burn::rate(&past.corrected, spec.target, ms, now));
     ObjectiveState {
-        at: Timestamp(now),
-        from: Timestamp(window.start),
-        to: Timestamp(window.end),
+        at: ApiTimestamp::from(now),
+        from: ApiTimestamp::from(window.start),
+        to: ApiTimestamp::from(window.end),
         budget: ErrorBudget {
-            status: budget.present_status(past.corrected.at(now - 1)).into(),
+            status: budget.present_status(past.corrected.at(now - TimeDelta::MILLISECOND)).into(),
             ..ErrorBudget::new(budget, past.measured.spent(window.start..now).uptime())
         },
         curve: budget.curve(&past.corrected, &(window.start..now)),
@@ -138,11 +146,11 @@ fn state(spec: &ObjectiveSpec, past: &ObjectivePast, budget: &Budget, now: i64) 
 /// Returns the incident that is open afterwards.
 async fn follow(
     tx: &mut Tx,
-    organisation: Uuid,
-    (id, name): (Uuid, &str),
+    organisation: OrganisationId,
+    (id, name): (ObjectiveId, &str),
     state: Option<&ObjectiveState>,
     condition: impl FnOnce(Option<&Open>) -> Condition,
-) -> Result<Option<Uuid>, StoreError> {
+) -> Result<Option<IncidentId>, StoreError> {
     let subject = Subject { kind: KIND, id: id.to_string(), name: name.to_owned() };
     let (evidence, now) = (serde_json::json!({ "recorded": state }), tx.now().await?);
     Ok(incidents::follow(tx, organisation, &subject, condition, evidence, now).await?.1)

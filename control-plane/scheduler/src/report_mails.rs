@@ -1,8 +1,10 @@
 //! Mails the reports of schedules. After an absence, each period that was missed gets its report.
 
 use crate::limits::{REPORT_MAIL, REPORT_MAIL_BYTES};
+use hyperverge_control_core::ids::ReportScheduleId;
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_core::report::{ScheduleSpec, retry_at};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::ReportLetter;
 use hyperverge_control_services::reports::{self, ReportRequest};
 use hyperverge_control_services::shared::Shared;
@@ -11,14 +13,13 @@ use hyperverge_control_store::report_mails::{self, QueuedMail};
 use hyperverge_control_store::{StoreError, bulk_mails, record};
 use hyperverge_logging::warn;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// How long a mail waits at most for the results of its period, and how often it looks for them, ms.
-const RECORD_WAIT_MS: i64 = 3_600_000;
-const RECORD_LOOK_MS: i64 = 10_000;
+const RECORD_WAIT_MS: TimeDelta = TimeDelta::from_hours(1);
+const RECORD_LOOK_MS: TimeDelta = TimeDelta::from_secs(10);
 
 /// The last report with its schedule, revision and period. The next recipient gets the same one.
-type LastLetter = Option<((Uuid, i64, Range<i64>), ReportLetter)>;
+type LastLetter = Option<((ReportScheduleId, i64, Range<Timestamp>), ReportLetter)>;
 
 /// Queues the reports that are due, and makes one attempt for each mail that is due.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
@@ -33,7 +34,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         if bulk_mails::left(&mut tx, budget, now).await? == 0 {
             return tx.commit().await;
         }
-        let until = now + 2 * REPORT_MAIL.as_millis() as i64;
+        let until = now + 2 * TimeDelta::from_std(REPORT_MAIL);
         let mail = report_mails::claim(&mut tx, began, until).await?;
         let Some(mail) = mail else { return tx.commit().await };
         let may_wait = began - mail.queued_at() < RECORD_WAIT_MS;

@@ -3,18 +3,19 @@
 //! Small transactions leave room for results between them. What is left waits for the next round.
 
 use crate::table::RETENTION;
+use hyperverge_control_core::ids::ProcessId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::retention::{self, RetentionPeriod};
-use uuid::Uuid;
 
 const CHUNK_ROWS: i64 = 2_000;
 /// Chunks of each table in one round. So at most 100,000 rows of a table are deleted in a minute.
 const CHUNKS: usize = 50;
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// Runs one round, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
+pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = RETENTION.lease(&mut tx, holder).await?;
     let now = tx.now().await?;

@@ -66,7 +66,9 @@ impl Task {
         match &outcome {
             Ok(_) => {
                 let last_success = &process.shared.metrics.task_last_success_timestamp_seconds;
-                last_success.with_label_values(&[self.name]).set(clock::wall_ms() as f64 / 1_000.0);
+                last_success
+                    .with_label_values(&[self.name])
+                    .set(clock::wall_ms().as_millis() as f64 / 1_000.0);
             }
             Err(error) => {
                 let cause = error.source().map(ToString::to_string);

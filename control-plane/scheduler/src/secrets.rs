@@ -3,6 +3,7 @@
 use crate::table;
 use crate::task::{Backlog, Outcome, Process, Worker};
 use async_trait::async_trait;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::secret::{StaleSecret, condition};
 use hyperverge_control_core::secrets::source::{Manager, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
@@ -16,7 +17,6 @@ use hyperverge_logging::warn;
 use serde_json::json;
 use std::time::Instant;
 use strum::VariantArray;
-use uuid::Uuid;
 
 /// When this process last refreshed the secrets.
 #[derive(Debug, Default)]
@@ -39,7 +39,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
     let lease_ms = settings.secrets.refresh_ms() / 2;
-    if leases::acquire(&mut tx, Uuid::nil(), table::SECRETS.name, shared.run, lease_ms)
+    if leases::acquire(&mut tx, OrganisationId::nil(), table::SECRETS.name, shared.run, lease_ms)
         .await?
         .is_none()
     {
@@ -74,7 +74,7 @@ fn source(secret: &StoredSecret) -> Option<SecretSource> {
 /// the value cannot be used.
 async fn store(
     shared: &Shared,
-    organisation: Uuid,
+    organisation: OrganisationId,
     read: &StoredSecret,
     value: Result<&str, &String>,
 ) -> Result<Option<String>, StoreError> {
@@ -118,7 +118,7 @@ async fn store(
 }
 
 /// Opens or resolves the incident of each manager.
-async fn warn(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
+async fn warn(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let (secrets, now) = (named_secrets::managed(&mut tx, organisation).await?, tx.now().await?);
     for &manager in Manager::VARIANTS {

@@ -8,6 +8,7 @@ use crate::{
     retention, secrets, traces, trials, upkeep,
 };
 use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::oidc;
 use hyperverge_control_store::{Dialect, statistics};
 use std::time::Duration;
@@ -57,7 +58,7 @@ tasks! {
 
     CENSUS = "census" every seconds(15), rounds!(|it| census::round(&it.shared));
     PLANNER = "planner" every seconds(5), Work::Worker(planner::worker),
-        signal: Some(|wake| &wake.planner), lease_ms: 30_000;
+        signal: Some(|wake| &wake.planner), lease_ms: TimeDelta::from_secs(30);
     CONFIRMATIONS = "bursts" every CONFIRMATION_POLL, rounds!(|it| confirmations::round(&it.shared)),
         signal: Some(|wake| &wake.confirmations);
     TRIALS = "trials" every CONFIRMATION_POLL, rounds!(|it| trials::round(&it.shared)),
@@ -65,34 +66,34 @@ tasks! {
     TRACES = "traces" every TRACE_POLL, worker!(traces::Tracer),
         signal: Some(|wake| &wake.traces);
     LIVENESS = "liveness" every seconds(1), worker!(liveness::Cursor),
-        lease_ms: 15_000;
+        lease_ms: TimeDelta::from_secs(15);
     /// Notifications become due by time, without a signal. A round that takes longer than the lease
     /// keeps it by its lock. [`correlator::pause`] has the pause, which extends the lease.
     CORRELATOR = "correlator" every Duration::from_millis(500), Work::Worker(correlator::worker),
-        signal: Some(|wake| &wake.correlator), lease_ms: 3_000;
+        signal: Some(|wake| &wake.correlator), lease_ms: TimeDelta::from_secs(3);
     FOLLOW_UPS = "follow_ups" every seconds(1), rounds!(|it| correlator::follow_ups::round(&it.shared)),
-        lease_ms: 30_000, pause: Pause::AfterRound(Rest { factor: 4, longest: seconds(15) });
+        lease_ms: TimeDelta::from_secs(30), pause: Pause::AfterRound(Rest { factor: 4, longest: seconds(15) });
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
     LATENCY = "latency" every seconds(4), rounds!(|it| latency::round(&it.shared)),
-        lease_ms: 30_000, pause: CATCHING_UP;
+        lease_ms: TimeDelta::from_secs(30), pause: CATCHING_UP;
     /// It takes 5 % of a core. Its longest pause is less than the shortest window of a burn rate.
     OBJECTIVES = "objectives" every seconds(10), rounds!(|it| objectives::round(&it.shared)),
-        signal: Some(|wake| &wake.objectives), lease_ms: 20_000, on_stop: OnStop::Abandon,
+        signal: Some(|wake| &wake.objectives), lease_ms: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
         pause: Pause::AfterRound(Rest { factor: 19, longest: seconds(120) });
     RECORD = "record" every seconds(1), rounds!(|it| record::work(&it.shared, it.shared.run)),
-        lease_ms: 15_000, pause: CATCHING_UP;
+        lease_ms: TimeDelta::from_secs(15), pause: CATCHING_UP;
     CAPACITY = "capacity" every seconds(600), rounds!(|it| capacity::round(&it.shared, it.shared.run)),
-        lease_ms: 60_000;
+        lease_ms: TimeDelta::from_secs(60);
     CHANNELS = "channels" every seconds(30), rounds!(|it| channels::round(&it.shared, it.shared.run)),
-        lease_ms: 60_000;
+        lease_ms: TimeDelta::from_secs(60);
     ANNOUNCEMENTS = "announcements" every seconds(15), rounds!(|it| announcements::round(&it.shared));
     /// A round only looks whether a refresh is due. `[secrets] refresh` sets that time and the lease.
     SECRETS = "secrets" every seconds(1), worker!(secrets::LastRefresh),
         on_stop: OnStop::Abandon;
     COMPACTION = "compaction" every seconds(10), worker!(compaction::Compactor),
-        lease_ms: 15_000;
+        lease_ms: TimeDelta::from_secs(15);
     RETENTION = "retention" every seconds(60), rounds!(|it| retention::round(&it.shared, it.shared.run)),
-        lease_ms: 120_000;
+        lease_ms: TimeDelta::from_mins(2);
     /// Keeps PostgreSQL's statistics close to the size of its tables.
     STATISTICS = "statistics" every seconds(3), rounds!(|it| statistics::refresh(&it.shared.store)),
         is_needed: |it| it.shared.store.dialect() == Dialect::Postgres;
@@ -117,7 +118,7 @@ const fn task(name: &'static str, period: Duration, work: Work) -> Task {
         is_needed: |_| true,
         period,
         signal: None,
-        lease_ms: 0,
+        lease_ms: TimeDelta::ZERO,
         pause: Pause::Never,
         on_stop: OnStop::Finish,
         work,

@@ -3,6 +3,8 @@
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use hyperverge_control_base::roles::{Role, Roles};
+use hyperverge_control_core::ids::{OrganisationId, ProcessId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::{Shared, Wake};
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx};
@@ -10,7 +12,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// The process that runs a task.
 #[derive(Debug, Clone)]
@@ -34,7 +35,7 @@ pub struct Task {
     /// Starts a round before the period is over.
     pub(crate) signal: Option<fn(&Wake) -> &Notify>,
     /// How long its lease lasts, and so how long the task rests after a crash. 0 without a fixed lease.
-    pub(crate) lease_ms: i64,
+    pub(crate) lease_ms: TimeDelta,
     pub(crate) pause: Pause,
     pub(crate) on_stop: OnStop,
     pub(crate) work: Work,
@@ -45,17 +46,17 @@ impl Task {
     pub(crate) async fn lease(
         &self,
         tx: &mut Tx,
-        holder: Uuid,
+        holder: ProcessId,
     ) -> Result<Option<Lease>, StoreError> {
-        self.lease_of(tx, Uuid::nil(), holder).await
+        self.lease_of(tx, OrganisationId::nil(), holder).await
     }
 
     /// The same for one organisation.
     pub(crate) async fn lease_of(
         &self,
         tx: &mut Tx,
-        organisation_id: Uuid,
-        holder: Uuid,
+        organisation_id: OrganisationId,
+        holder: ProcessId,
     ) -> Result<Option<Lease>, StoreError> {
         leases::acquire(tx, organisation_id, self.name, holder, self.lease_ms).await
     }

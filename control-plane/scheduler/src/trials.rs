@@ -43,7 +43,7 @@ fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityErro
         region: order.region.clone(),
         spec_json: for_agents(spec.to_string()).into(),
         traceparent: sends_traceparent(&spec),
-        expires_ms: order.expires_at,
+        expires_ms: order.expires_at.as_millis(),
         preview: order.preview,
     };
     let payload = wire.encode_to_vec().into();

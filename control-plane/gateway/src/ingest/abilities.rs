@@ -2,22 +2,23 @@
 //! finds agents that begin or cease to refuse a monitor.
 
 use hyperverge_control_core::correlation::{CheckReport, shows_ability};
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::HeldAssignment;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// What the checks of a batch show that is not stored yet.
 #[derive(Debug, Default)]
 pub(super) struct NewAbilities {
     /// Assignments without a check that succeeded or failed, and whether they have refused one.
-    unproven: BTreeMap<(Uuid, i64), bool>,
+    unproven: BTreeMap<(MonitorId, i64), bool>,
     /// By monitor and revision: when the first such check started, or `None` for a refusal.
-    pub(super) shown: BTreeMap<(Uuid, i64), Option<i64>>,
+    pub(super) shown: BTreeMap<(MonitorId, i64), Option<Timestamp>>,
     /// Assignments with a stored refusal, and whether it is current.
-    refused: BTreeMap<(Uuid, i64), bool>,
+    refused: BTreeMap<(MonitorId, i64), bool>,
     /// By monitor and revision: whether the agent refuses it, where that is new.
-    pub(super) refusals: BTreeMap<(Uuid, i64), bool>,
+    pub(super) refusals: BTreeMap<(MonitorId, i64), bool>,
 }
 
 impl NewAbilities {
@@ -28,7 +29,7 @@ impl NewAbilities {
         Self { unproven: unproven.collect(), refused: refused.collect(), ..Self::default() }
     }
 
-    pub(super) fn add(&mut self, key: (Uuid, i64), check: &CheckReport) {
+    pub(super) fn add(&mut self, key: (MonitorId, i64), check: &CheckReport) {
         let is_able = shows_ability(check.outcome, check.reason.as_deref());
         let is_refusal = matches!(check.outcome, Outcome::Policy | Outcome::Unsupported);
         match (is_able, self.refused.get(&key)) {

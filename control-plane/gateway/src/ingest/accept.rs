@@ -5,13 +5,14 @@ use super::redact::redacted;
 use super::reports::GroupReports;
 use super::sealed::Sealed;
 use hyperverge_control_core::correlation::SlotReport;
+use hyperverge_control_core::ids::{BootId, ConfirmationId};
 use hyperverge_control_core::record::LATE_AFTER_MS;
 use hyperverge_control_core::results::{ConfirmationOrder, NewMissed, NewResult, RowValidator};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, HeldAssignment};
 use hyperverge_control_store::{StoreError, Tx, confirmations, votes};
 use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 pub(super) struct AcceptedRows {
     pub(super) rows: Vec<NewResult>,
@@ -24,11 +25,11 @@ pub(super) async fn accept(
     sealed: &Sealed,
     held: Vec<HeldAssignment>,
     reports: &mut GroupReports,
-    now: i64,
+    now: Timestamp,
 ) -> Result<AcceptedRows, StoreError> {
     let (source, batch) = (&sealed.source, &sealed.batch);
     let ordered = ordered(tx, sealed).await?;
-    let boot = Uuid::from_slice(&batch.boot_id).unwrap_or_default();
+    let boot = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let mut abilities = NewAbilities::of(&held);
     let assigned = held.into_iter().map(|one| one.assigned);
     let validator =
@@ -43,7 +44,7 @@ pub(super) async fn accept(
             Ok(fit) => {
                 if let Some(SlotReport::Check(check)) = &fit.report {
                     abilities.add((fit.row.monitor_id, fit.row.revision), check);
-                    if dated.is_some() || now - fit.row.ended_us / 1_000 > LATE_AFTER_MS {
+                    if dated.is_some() || now - fit.row.ended_us.to_millis() > LATE_AFTER_MS {
                         reports.add_late(source, fit.row.monitor_id, check.started_at);
                     }
                 }
@@ -61,7 +62,7 @@ pub(super) async fn accept(
     for range in batch.missed.iter().filter(|_| dating.is_none()) {
         match validator.missed(range) {
             Ok(fit) => {
-                if let Some(due_at) = fit.due_at.filter(|at| now - at > LATE_AFTER_MS) {
+                if let Some(due_at) = fit.due_at.filter(|at| now - *at > LATE_AFTER_MS) {
                     reports.add_late(source, fit.range.monitor_id, due_at);
                 }
                 reports.add(source, fit.range.monitor_id, fit.range.revision, fit.report);
@@ -89,11 +90,11 @@ pub(super) async fn accept(
 async fn ordered(
     tx: &mut Tx,
     sealed: &Sealed,
-) -> Result<BTreeMap<Uuid, ConfirmationOrder>, StoreError> {
+) -> Result<BTreeMap<ConfirmationId, ConfirmationOrder>, StoreError> {
     let source = &sealed.source;
     let named = sealed.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
-    let ids: BTreeSet<Uuid> =
-        named.filter_map(|row| Uuid::from_slice(&row.burst_id).ok()).collect();
+    let ids: BTreeSet<ConfirmationId> =
+        named.filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok()).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }

@@ -4,6 +4,7 @@ use super::reports::GroupReports;
 use super::sealed::Sealed;
 use super::{Answer, BatchOutcome, IngestRefusal, write};
 use crate::quarantine::quarantine;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, AgentState, Batch, LockedLane};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::wire::RefusalCode;
@@ -36,7 +37,7 @@ pub(super) async fn batches(
     tx: &mut Tx,
     group: Vec<&Sealed>,
     reports: &mut GroupReports,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<Settled>, StoreError> {
     let mut remaining: Vec<(usize, &Sealed)> = group.into_iter().enumerate().collect();
     let mut settled = BTreeMap::new();

@@ -1,18 +1,19 @@
 //! Counts the results of outages that only go on, without loading their monitors and incidents.
 
 use super::reports::ReportsByMonitor;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::states::{self, MonitorState, Place};
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Locks these monitors, and stores the reports that are no news. Returns the other monitors.
 pub(super) async fn lock_changing(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    by_region: Vec<(Uuid, &ReportsByMonitor)>,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    by_region: Vec<(RegionId, &ReportsByMonitor)>,
+    now: Timestamp,
 ) -> Result<Vec<MonitorState>, StoreError> {
     let (mut locked, mut lasting, mut rows) = (Vec::new(), BTreeMap::new(), Vec::new());
     for (state, outage) in states::lock_with_outages(tx, organisation_id, monitor_ids, now).await? {
@@ -20,7 +21,7 @@ pub(super) async fn lock_changing(
         locked.push(state);
     }
     for (region_id, reported) in by_region {
-        let ids: Vec<Uuid> =
+        let ids: Vec<MonitorId> =
             reported.keys().map(|(id, _)| *id).filter(|id| lasting.contains_key(id)).collect();
         if ids.is_empty() {
             continue;

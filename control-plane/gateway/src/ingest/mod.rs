@@ -46,21 +46,21 @@ use hyperverge_protocol::wire::{
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
+use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 use sealed::Sealed;
 
 /// The agent that sent a batch. Everything comes from its enrolled key, never from the batch.
 #[derive(Debug, Clone)]
 pub struct Source {
-    pub organisation_id: Uuid,
+    pub organisation_id: OrganisationId,
     /// 64 hexadecimal digits.
     pub agent_id: String,
-    pub region_id: Uuid,
+    pub region_id: RegionId,
     pub public_key: VerifyingKey,
     pub boot: Option<Boot>,
     /// The session in which the batch arrived.
-    pub session_id: Option<Uuid>,
+    pub session_id: Option<AgentSessionId>,
 }
 
 /// A stored batch.

@@ -6,6 +6,8 @@
 use super::{Source, lasting};
 use hyperverge_control_core::correlation::{CheckReport, Newest, SlotReport};
 use hyperverge_control_core::evaluation::{Outdated, RegionReports, WatchedMonitor, evaluate};
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::confirm::{self, Confirmed};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::spans::StoredChecks;
@@ -13,12 +15,11 @@ use hyperverge_control_store::confirmations::{self, Answer};
 use hyperverge_control_store::{StoreError, Tx, record, results, states};
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// A region of an organisation.
-type Place = (Uuid, Uuid);
+type Place = (OrganisationId, RegionId);
 /// A monitor and its revision.
-type Question = (Uuid, i64);
+type Question = (MonitorId, i64);
 pub(super) type ReportsByMonitor = BTreeMap<Question, Vec<SlotReport>>;
 
 /// What the batches of a group report, by region.
@@ -26,14 +27,14 @@ pub(super) type ReportsByMonitor = BTreeMap<Question, Vec<SlotReport>>;
 pub(super) struct GroupReports {
     by_place: BTreeMap<Place, ReportsByMonitor>,
     /// Monitors with a result other than a plain success, and the agent that sent it.
-    eventful: BTreeMap<Place, BTreeMap<Uuid, String>>,
+    eventful: BTreeMap<Place, BTreeMap<MonitorId, String>>,
     /// Answers to confirmation checks, by organisation, round and region.
-    answers: BTreeMap<Uuid, BTreeMap<Uuid, BTreeMap<Uuid, Answer>>>,
+    answers: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, Answer>>>,
     /// The newest checks of the `eventful` monitors from before this group. They are read once.
     newest: BTreeMap<Place, BTreeMap<Question, Newest>>,
-    asked: BTreeSet<(Place, Uuid)>,
+    asked: BTreeSet<(Place, MonitorId)>,
     /// Monitors with late results, by organisation.
-    late: BTreeMap<Uuid, BTreeMap<Uuid, Outdated>>,
+    late: BTreeMap<OrganisationId, BTreeMap<MonitorId, Outdated>>,
     pub(super) checks: StoredChecks,
 }
 
@@ -42,7 +43,7 @@ impl GroupReports {
     pub(super) fn add(
         &mut self,
         source: &Source,
-        monitor_id: Uuid,
+        monitor_id: MonitorId,
         revision: i64,
         report: Option<SlotReport>,
     ) {
@@ -66,7 +67,7 @@ impl GroupReports {
     }
 
     /// Notes that a report about the time from `from` on came late.
-    pub(super) fn add_late(&mut self, source: &Source, monitor_id: Uuid, from: i64) {
+    pub(super) fn add_late(&mut self, source: &Source, monitor_id: MonitorId, from: Timestamp) {
         let monitors = self.late.entry(source.organisation_id).or_default();
         let known = monitors.entry(monitor_id).or_insert(Outdated { from, is_late: true });
         known.from = known.from.min(from);
@@ -76,12 +77,12 @@ impl GroupReports {
     pub(super) async fn read_newest(
         &mut self,
         tx: &mut Tx,
-        organisation_id: Uuid,
-        region_id: Uuid,
+        organisation_id: OrganisationId,
+        region_id: RegionId,
     ) -> Result<(), StoreError> {
         let place = (organisation_id, region_id);
         let Some(eventful) = self.eventful.get(&place) else { return Ok(()) };
-        let ids: Vec<Uuid> =
+        let ids: Vec<MonitorId> =
             eventful.keys().filter(|id| self.asked.insert((place, **id))).copied().collect();
         if ids.is_empty() {
             return Ok(());
@@ -89,12 +90,12 @@ impl GroupReports {
         // The state of a region that fails has its newest check.
         let failing = states::failing_in(tx, organisation_id, region_id, ids.clone()).await?;
         let reported = self.by_place.get(&place);
-        let is_unknown = |id: &Uuid| {
+        let is_unknown = |id: &MonitorId| {
             let questions =
                 reported.into_iter().flat_map(|it| it.range((*id, i64::MIN)..=(*id, i64::MAX)));
             questions.map(|(question, _)| question).any(|question| !failing.contains(question))
         };
-        let ids: Vec<Uuid> = ids.into_iter().filter(is_unknown).collect();
+        let ids: Vec<MonitorId> = ids.into_iter().filter(is_unknown).collect();
         if !ids.is_empty() {
             let found = results::newest(tx, organisation_id, region_id, ids).await?;
             self.newest.entry(place).or_default().extend(found);
@@ -107,11 +108,11 @@ impl GroupReports {
     pub(super) async fn correlate(
         mut self,
         tx: &mut Tx,
-        group_wait_ms: i64,
-        now: i64,
+        group_wait_ms: TimeDelta,
+        now: Timestamp,
     ) -> Result<(EvaluationSummary, Confirmed), StoreError> {
         let (mut summary, mut confirmed) = (EvaluationSummary::default(), Confirmed::default());
-        let organisations: BTreeSet<Uuid> =
+        let organisations: BTreeSet<OrganisationId> =
             self.by_place.keys().map(|(id, _)| id).chain(self.late.keys()).copied().collect();
         for organisation_id in organisations {
             let mut late = self.late.remove(&organisation_id).unwrap_or_default();
@@ -146,8 +147,8 @@ impl GroupReports {
     async fn lock_changing(
         &self,
         tx: &mut Tx,
-        organisation_id: Uuid,
-        now: i64,
+        organisation_id: OrganisationId,
+        now: Timestamp,
     ) -> Result<Vec<states::MonitorState>, StoreError> {
         let (mut unsteady, mut by_region) = (BTreeSet::new(), Vec::new());
         for ((organisation, region_id), questions) in &self.by_place {
@@ -156,7 +157,7 @@ impl GroupReports {
             }
             let place = (organisation_id, *region_id);
             let eventful = self.eventful.get(&place).cloned().unwrap_or_default();
-            let plain: BTreeSet<Uuid> = questions
+            let plain: BTreeSet<MonitorId> = questions
                 .keys()
                 .map(|(monitor_id, _)| *monitor_id)
                 .filter(|id| !eventful.contains_key(id))
@@ -174,7 +175,11 @@ impl GroupReports {
     }
 
     /// Removes and returns what the regions reported about the monitor's present revision.
-    fn take(&mut self, organisation_id: Uuid, monitor: &WatchedMonitor) -> Vec<RegionReports> {
+    fn take(
+        &mut self,
+        organisation_id: OrganisationId,
+        monitor: &WatchedMonitor,
+    ) -> Vec<RegionReports> {
         let question = (monitor.monitor_id, monitor.revision);
         let regions = monitor.seats.iter().filter_map(|seat| seat.region_id);
         let reports = regions.filter_map(|region_id| {

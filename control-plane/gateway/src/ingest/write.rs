@@ -3,25 +3,26 @@
 use super::accept::accept;
 use super::reports::GroupReports;
 use super::sealed::Sealed;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::SKEW_MS;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, Batch};
 use hyperverge_control_store::assignments::{self, HeldAssignment};
 use hyperverge_control_store::results::{self, Origin};
 use hyperverge_control_store::{StoreError, Tx, certificates};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use uuid::Uuid;
 
 /// A batch, and the version of the set that last changed its agent's assignments.
 type NewBatch<'a> = (&'a Sealed, Option<i64>);
 /// By organisation and region, and then by agent.
-type Assignments = BTreeMap<(Uuid, Uuid), HashMap<String, Vec<HeldAssignment>>>;
+type Assignments = BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<HeldAssignment>>>;
 
 /// Returns what it stored for each batch. The lanes must be locked.
 pub(super) async fn batches(
     tx: &mut Tx,
     new: &[NewBatch<'_>],
     reports: &mut GroupReports,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Vec<Batch>, StoreError> {
     if new.is_empty() {
         return Ok(Vec::new());
@@ -76,18 +77,22 @@ pub(super) async fn batches(
 
 /// Counts only if the agent made the batch with its present assignments. With older ones, a complete
 /// batch says nothing about a monitor that was added since, and the monitor would count as healthy.
-fn complete_through(sealed: &Sealed, content_version: Option<i64>) -> Option<i64> {
+fn complete_through(sealed: &Sealed, content_version: Option<i64>) -> Option<Timestamp> {
     let made_under = i64::try_from(sealed.batch.set_version).unwrap_or(0);
     let is_present = content_version.is_none_or(|present| made_under >= present);
-    sealed.batch.complete_through_ms.filter(|_| is_present && !sealed.batch.undated)
+    sealed
+        .batch
+        .complete_through_ms
+        .filter(|_| is_present && !sealed.batch.undated)
+        .map(Timestamp::from_millis)
 }
 
 async fn read_assignments(tx: &mut Tx, new: &[NewBatch<'_>]) -> Result<Assignments, StoreError> {
-    let mut named: BTreeMap<(Uuid, Uuid), BTreeSet<Uuid>> = BTreeMap::new();
+    let mut named: BTreeMap<(OrganisationId, RegionId), BTreeSet<MonitorId>> = BTreeMap::new();
     for (Sealed { source, batch, .. }, _) in new {
         let rows = batch.rows.iter().map(|row| &row.monitor_id);
         let missed = batch.missed.iter().map(|range| &range.monitor_id);
-        let ids = rows.chain(missed).filter_map(|id| Uuid::from_slice(id).ok());
+        let ids = rows.chain(missed).filter_map(|id| MonitorId::from_slice(id).ok());
         named.entry((source.organisation_id, source.region_id)).or_default().extend(ids);
     }
     let mut held = Assignments::new();

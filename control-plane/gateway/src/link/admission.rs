@@ -6,7 +6,9 @@ use crate::quarantine::quarantine;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
+use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_core::results::Boot;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, Agent, AgentState, LaneMark};
 use hyperverge_control_store::{StoreError, assignments};
@@ -18,7 +20,7 @@ use uuid::Uuid;
 pub(super) struct Admitted {
     pub(super) boot: Option<Boot>,
     pub(super) agent: Agent,
-    pub(super) session_id: Uuid,
+    pub(super) session_id: AgentSessionId,
     /// The number of the next batch that each lane expects.
     pub(super) lanes: Vec<LaneState>,
 }
@@ -72,7 +74,7 @@ async fn try_admit(
         version: &hello.version,
         host_name: &hello.host_name,
         capabilities: &hello.capabilities,
-        wall_skew_ms: hello.wall_time_ms.saturating_sub(now),
+        wall_skew_ms: Timestamp::from_millis(hello.wall_time_ms).saturating_since(now),
     };
     if !agents::begin_session(&mut tx, agent.organisation_id, &id, &said, now).await? {
         // The agent was revoked or quarantined after the first query.

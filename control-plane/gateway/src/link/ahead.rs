@@ -8,10 +8,10 @@
 //! A number is only ever raised. A late Hello of an older session names a lower one and changes
 //! nothing.
 
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::{StoreError, Tx, agents, assignments};
 use hyperverge_logging::warn;
 use hyperverge_protocol::wire::{Hello, Lane};
-use uuid::Uuid;
 
 /// What the agent knows and the database does not.
 #[derive(Debug, Default)]
@@ -35,7 +35,7 @@ struct Lost {
 /// Call this first in its transaction, because ingest also locks the lane before the agent.
 pub(super) async fn follow(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     agent_id: &str,
     hello: &Hello,
 ) -> Result<Ahead, StoreError> {

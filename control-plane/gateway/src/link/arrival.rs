@@ -199,7 +199,7 @@ async fn welcomed(
         gateway.registry.note(&agent.id, session_id, |r| r.accepted_set = Some(set_version));
     }
     let welcome = Welcome {
-        control_time_ms: gateway.clock.now_ms(),
+        control_time_ms: gateway.clock.now_ms().as_millis(),
         boot_time_ms: hello.boot_time_ms,
         lanes: admitted.lanes.clone(),
         region: agent.region.clone(),

@@ -5,6 +5,7 @@
 //! monotonic clock.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{Store, StoreError};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Instant;
@@ -30,13 +31,13 @@ impl ControlClock {
         let before = self.elapsed_us();
         let now_ms = tx.now().await?;
         let middle_us = i64::midpoint(before, self.elapsed_us());
-        self.offset_ms.store(now_ms - middle_us / 1_000, Ordering::Relaxed);
+        self.offset_ms.store(now_ms.as_millis() - middle_us / 1_000, Ordering::Relaxed);
         Ok(())
     }
 
     /// Control-plane time in ms.
-    pub(super) fn now_ms(&self) -> i64 {
-        self.offset_ms.load(Ordering::Relaxed) + self.elapsed_us() / 1_000
+    pub(super) fn now_ms(&self) -> Timestamp {
+        Timestamp::from_millis(self.offset_ms.load(Ordering::Relaxed) + self.elapsed_us() / 1_000)
     }
 
     fn elapsed_us(&self) -> i64 {

@@ -7,6 +7,7 @@
 use super::{agent_keys, refusal};
 use crate::limits::TRANSACTION_ATTEMPTS;
 use ed25519_dalek::VerifyingKey;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, Agent, NewAgent};
 use hyperverge_control_store::tokens::{self, Claimable};
 use hyperverge_control_store::{Store, StoreError, Tx, regions};
@@ -81,7 +82,7 @@ fn has_used(token: &Claimable, known: Option<&Agent>) -> bool {
 }
 
 /// Returns the reason why this token may not enrol this agent.
-fn judge(token: &Claimable, known: Option<&Agent>, now: i64) -> Option<Refusal> {
+fn judge(token: &Claimable, known: Option<&Agent>, now: Timestamp) -> Option<Refusal> {
     if has_used(token, known) {
         return None;
     }
@@ -112,7 +113,7 @@ async fn insert(
     agent_id: &str,
     key: &VerifyingKey,
     request: &EnrollRequest,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let new = NewAgent {
         organisation_id: token.organisation,

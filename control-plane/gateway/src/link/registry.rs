@@ -5,12 +5,13 @@
 //! registry. [`super::reports`] writes these reports together once a second.
 
 use hyperverge_control_base::keys::Fingerprints;
+use hyperverge_control_core::ids::{AgentSessionId, ConfirmationId, OrganisationId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::agents::AgentState;
 use hyperverge_control_store::confirmations::OpenOrder;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
-use uuid::Uuid;
 
 /// Why the gateway ends a session.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -40,11 +41,11 @@ pub(super) struct Line {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Report {
     /// The wall-clock skew of the newest heartbeat.
-    pub(super) heartbeat_skew_ms: Option<i64>,
+    pub(super) heartbeat_skew_ms: Option<TimeDelta>,
     pub(super) accepted_set: Option<i64>,
     pub(super) trusted_keys: Option<Fingerprints>,
     /// Rounds of confirmation checks whose orders were sent.
-    pub(super) sent_confirmations: Vec<Uuid>,
+    pub(super) sent_confirmations: Vec<ConfirmationId>,
 }
 
 impl Report {
@@ -60,8 +61,8 @@ impl Report {
 #[derive(Debug)]
 pub(super) struct Reporter {
     pub(super) agent_id: String,
-    pub(super) organisation_id: Uuid,
-    pub(super) session_id: Uuid,
+    pub(super) organisation_id: OrganisationId,
+    pub(super) session_id: AgentSessionId,
     pub(super) report: Report,
 }
 
@@ -69,8 +70,8 @@ pub(super) struct Reporter {
 struct Entry {
     /// The fingerprint of the key that the agent has shown.
     key_id: String,
-    organisation_id: Uuid,
-    session_id: Uuid,
+    organisation_id: OrganisationId,
+    session_id: AgentSessionId,
     ending: watch::Sender<Option<Ending>>,
     newest_set: watch::Sender<i64>,
     orders: watch::Sender<Vec<OpenOrder>>,
@@ -86,8 +87,8 @@ impl Registry {
         &self,
         agent_id: &str,
         key_id: String,
-        organisation_id: Uuid,
-        session_id: Uuid,
+        organisation_id: OrganisationId,
+        session_id: AgentSessionId,
     ) -> Line {
         let (ending, ending_line) = watch::channel(None);
         let (newest_set, newest_set_line) = watch::channel(0);
@@ -102,7 +103,7 @@ impl Registry {
     }
 
     /// Removes the session, unless a newer one has replaced it.
-    pub(super) fn leave(&self, agent_id: &str, session_id: Uuid) {
+    pub(super) fn leave(&self, agent_id: &str, session_id: AgentSessionId) {
         let mut entries = self.entries();
         if entries.get(agent_id).is_some_and(|entry| entry.session_id == session_id) {
             entries.remove(agent_id);
@@ -110,7 +111,12 @@ impl Registry {
     }
 
     /// Changes the session's report, unless a newer session has replaced it.
-    pub(super) fn note(&self, agent_id: &str, session_id: Uuid, note: impl FnOnce(&mut Report)) {
+    pub(super) fn note(
+        &self,
+        agent_id: &str,
+        session_id: AgentSessionId,
+        note: impl FnOnce(&mut Report),
+    ) {
         let mut entries = self.entries();
         if let Some(entry) = entries.get_mut(agent_id).filter(|e| e.session_id == session_id) {
             note(&mut entry.report);
@@ -156,7 +162,7 @@ impl Registry {
     }
 
     /// Asks the agent's session to end. With `session_id`, only that session.
-    pub(super) fn end(&self, agent_id: &str, session_id: Option<Uuid>, why: Ending) {
+    pub(super) fn end(&self, agent_id: &str, session_id: Option<AgentSessionId>, why: Ending) {
         let entries = self.entries();
         let entry = entries.get(agent_id);
         if let Some(entry) = entry.filter(|e| session_id.is_none_or(|id| id == e.session_id)) {
@@ -233,12 +239,17 @@ mod tests {
         let session = hyperverge_control_base::clock::new_id();
         let _line =
             registry.join("a", "a".into(), hyperverge_control_base::clock::new_id(), session);
-        registry.note("a", session, |report| report.heartbeat_skew_ms = Some(5));
+        registry.note("a", session, |report| {
+            report.heartbeat_skew_ms = Some(TimeDelta::from_millis(5))
+        });
         registry.note("a", session, |report| report.accepted_set = Some(7));
         let taken = registry.take_reports();
         registry.note("a", session, |report| report.accepted_set = Some(8));
         registry.return_reports(taken);
         let report = registry.take_reports().remove(0).report;
-        assert_eq!((report.heartbeat_skew_ms, report.accepted_set), (Some(5), Some(8)));
+        assert_eq!(
+            (report.heartbeat_skew_ms, report.accepted_set),
+            (Some(TimeDelta::from_millis(5)), Some(8))
+        );
     }
 }

@@ -6,11 +6,11 @@ use super::endpoint::Gateway;
 use super::registry::{Ending, Reporter};
 use crate::limits::GATEWAY_POLL;
 use hyperverge_control_base::telemetry;
+use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_store::{Store, StoreError, agents, confirmations};
 use hyperverge_logging::warn;
 use std::collections::BTreeSet;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// Runs until `stop`, and then once more for the last reports.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
@@ -41,7 +41,10 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
 }
 
 /// Returns the sessions that are still the newest of their agent.
-async fn write(store: &Store, reporters: &[Reporter]) -> Result<BTreeSet<Uuid>, StoreError> {
+async fn write(
+    store: &Store,
+    reporters: &[Reporter],
+) -> Result<BTreeSet<AgentSessionId>, StoreError> {
     if reporters.is_empty() {
         return Ok(BTreeSet::new());
     }

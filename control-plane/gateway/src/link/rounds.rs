@@ -8,13 +8,13 @@ use super::registry::Ending;
 use crate::limits::{ABSENCE_MS, CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_base::{clock, telemetry};
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_store::confirmations::{self, OpenOrder};
 use hyperverge_control_store::{StoreError, agents, assignments, presence, record, traces, trials};
 use hyperverge_logging::{error, info};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// A round reads about each session, so the shortest pause after it grows with their number.
 const PAUSE_PER_SESSION: Duration = Duration::from_micros(400);
@@ -56,7 +56,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
 /// Shows that this gateway receives heartbeats. Without a live gateway, no agent is marked lost.
 struct GatewayHeartbeat {
     /// Identifies this run of the gateway.
-    run: Uuid,
+    run: ProcessId,
     /// When it was last written.
     given: Option<Instant>,
 }
@@ -82,7 +82,7 @@ async fn write(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), Sto
     let mut tx = gateway.shared.store.begin().await?;
     let now = tx.now().await?;
     let last_heard = presence::hear(&mut tx, Role::Gateway, sign.run, now).await?;
-    if let Some(absent_since) = last_heard.filter(|at| now - at > ABSENCE_MS) {
+    if let Some(absent_since) = last_heard.filter(|at| now - *at > ABSENCE_MS) {
         record::mark_all(&mut tx, absent_since, now).await?;
     }
     if gateway.contact.are_reports_delayed() {

@@ -27,6 +27,7 @@ use futures_util::stream::FuturesOrdered;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{Fingerprints, KeyChanges};
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents;
 use hyperverge_logging::debug;
 use hyperverge_protocol::ADDRESSES_CAPABILITY;
@@ -193,12 +194,12 @@ impl<'g> Session<'g> {
 
     async fn heartbeat(&mut self, heartbeat: &Heartbeat) -> Result<(), End> {
         let now = self.gateway.clock.now_ms();
-        let skew = heartbeat.wall_time_ms.saturating_sub(now);
+        let skew = Timestamp::from_millis(heartbeat.wall_time_ms).saturating_since(now);
         self.note(|report| report.heartbeat_skew_ms = Some(skew));
         let share = BACKLOG_CREDITS / self.gateway.registry.len().max(1);
         let reply = HeartbeatReply {
             boot_time_ms: heartbeat.boot_time_ms,
-            control_time_ms: now,
+            control_time_ms: now.as_millis(),
             backlog_credit: share.clamp(BACKLOG_CREDIT.0, BACKLOG_CREDIT.1) as u32,
         };
         Ok(self.send.write(Body::Heartbeat(reply)).await?)

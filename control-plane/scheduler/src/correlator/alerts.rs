@@ -1,21 +1,22 @@
 //! Compares alerts, and writes the result.
 
 use super::apply;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{AlertChanges, Mark, compare};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::alerts::load_alerts;
 use hyperverge_control_store::alerts::marks::{self, StoredMark};
 use hyperverge_control_store::{StoreError, Tx, alerts, groups, incidents, states};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// What to compare.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Request<'a> {
-    pub(super) incidents: Vec<Uuid>,
+    pub(super) incidents: Vec<IncidentId>,
     /// See [`AlertSnapshot`](hyperverge_control_core::paging::AlertSnapshot).
-    pub(super) announced_since: Option<i64>,
-    pub(super) evidence: BTreeMap<Uuid, Value>,
+    pub(super) announced_since: Option<Timestamp>,
+    pub(super) evidence: BTreeMap<IncidentId, Value>,
     pub(super) public_url: &'a str,
 }
 
@@ -26,27 +27,27 @@ pub(super) struct Compared {
     /// The marks that it answers.
     marks: Vec<StoredMark>,
     /// The newest event of each incident whose alerts change.
-    last_events: BTreeMap<Uuid, i64>,
-    monitors: Vec<Uuid>,
+    last_events: BTreeMap<IncidentId, i64>,
+    monitors: Vec<MonitorId>,
 }
 
 /// Compares the alerts of the incidents, and of all others that share a group or an alert with them.
 pub(super) async fn read(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     request: Request<'_>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Compared, StoreError> {
     let (mut snapshot, marks, recipients) =
         load_alerts(tx, organisation_id, request.incidents, now..now).await?;
     let since = snapshot.announced_since.into_iter().chain(request.announced_since);
     (snapshot.announced_since, snapshot.evidence) = (since.min(), request.evidence);
     let incidents = snapshot.paging.incidents.values();
-    let known: BTreeMap<Uuid, _> =
+    let known: BTreeMap<IncidentId, _> =
         incidents.map(|it| (it.id, (it.last_event, it.monitor_id()))).collect();
     let changes = compare(snapshot, &recipients, request.public_url, now);
     let leads = changes.held.iter().map(|row| row.key.lead);
-    let changed: BTreeSet<Uuid> =
+    let changed: BTreeSet<IncidentId> =
         leads.chain(changes.notes.iter().map(|note| note.incident_id)).collect();
     let changed = changed.iter().filter_map(|id| known.get_key_value(id));
     Ok(Compared {
@@ -59,7 +60,7 @@ pub(super) async fn read(
 
 impl Compared {
     /// The incidents that need no other comparison in this round.
-    pub(super) fn answered(&self) -> BTreeSet<Uuid> {
+    pub(super) fn answered(&self) -> BTreeSet<IncidentId> {
         let marked = self.marks.iter().map(|(_, mark)| mark.incident_id);
         marked.chain(self.changes.announced.keys().copied()).collect()
     }
@@ -68,7 +69,7 @@ impl Compared {
     pub(super) async fn lock_monitors(
         &self,
         tx: &mut Tx,
-        organisation_id: Uuid,
+        organisation_id: OrganisationId,
     ) -> Result<(), StoreError> {
         states::lock(tx, organisation_id, self.monitors.clone()).await.map(drop)
     }
@@ -78,8 +79,8 @@ impl Compared {
     pub(super) async fn write(
         self,
         tx: &mut Tx,
-        organisation_id: Uuid,
-        now: i64,
+        organisation_id: OrganisationId,
+        now: Timestamp,
     ) -> Result<Option<u64>, StoreError> {
         let Self { changes, marks, last_events, .. } = self;
         let ids = last_events.keys().copied().collect();
@@ -109,9 +110,9 @@ impl Compared {
 /// Compares and writes within `tx`. Returns how many deliveries it stored.
 pub(super) async fn settle(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     request: Request<'_>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     // Each try locks more of what others can change.
     loop {

@@ -5,21 +5,22 @@ use super::fleet::LazyFleet;
 use super::{apply, large_groups, load, lock, neighbours};
 use crate::limits::LOCKED_INCIDENTS;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{
     self, Input, LaterParts, PagingChanges, PagingSnapshot, Plan, Surroundings, decide,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, channels, groups};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// What a transaction has written, and how many deliveries it stored.
 pub(super) type Written = (PagingChanges, u64);
 
 /// The decisions of a round about the intents that wait.
 pub(super) struct Round<'a> {
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     public_url: &'a str,
-    now: i64,
+    now: Timestamp,
     snapshot: PagingSnapshot,
     input: Input,
     plan: Plan,
@@ -30,10 +31,10 @@ impl<'a> Round<'a> {
     /// Reads and plans, and locks nothing.
     pub(super) async fn read(
         tx: &mut Tx,
-        organisation_id: Uuid,
+        organisation_id: OrganisationId,
         seen: &mut LazyFleet,
         public_url: &'a str,
-        now: i64,
+        now: Timestamp,
     ) -> Result<Self, StoreError> {
         let snapshot = load::load(tx, organisation_id, seen, now).await?;
         let mut input = snapshot.input(now);
@@ -47,7 +48,7 @@ impl<'a> Round<'a> {
     /// Writes all but the later parts. Plans again, with the incidents that have changed meanwhile.
     pub(super) async fn write_first(&mut self, tx: &mut Tx) -> Result<Written, StoreError> {
         let Self { organisation_id, now, .. } = *self;
-        let is_wanted = |id: &Uuid| !self.later.left_out.contains(id);
+        let is_wanted = |id: &IncidentId| !self.later.left_out.contains(id);
         let changed = lock::lock(tx, organisation_id, &self.snapshot, is_wanted).await?;
         if !changed.incidents.is_empty() {
             lock::renew(tx, organisation_id, &mut self.snapshot, changed, now).await?;
@@ -63,7 +64,7 @@ impl<'a> Round<'a> {
     pub(super) async fn write_later(
         &self,
         tx: &mut Tx,
-        part: &BTreeSet<Uuid>,
+        part: &BTreeSet<IncidentId>,
     ) -> Result<Written, StoreError> {
         let changed =
             lock::lock(tx, self.organisation_id, &self.snapshot, |id| part.contains(id)).await?;

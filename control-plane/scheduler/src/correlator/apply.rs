@@ -2,25 +2,26 @@
 
 use super::routers::Routers;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::notification::pace::AT_ONCE;
 use hyperverge_control_core::paging::{AlertMessage, PagingChanges};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, NewDelivery};
 use hyperverge_control_store::{StoreError, Tx, groups, incidents, intents};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 pub(super) async fn apply(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &PagingChanges,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     for group in changes.formed.values() {
         groups::insert(tx, organisation_id, group).await?;
     }
-    let mut members: BTreeMap<Uuid, Option<Uuid>> =
+    let mut members: BTreeMap<IncidentId, Option<GroupId>> =
         changes.leaves.iter().map(|id| (*id, None)).collect();
     for entered in &changes.memberships {
         members.extend(entered.incidents.iter().map(|id| (*id, Some(entered.group))));
@@ -41,15 +42,15 @@ pub(super) async fn apply(
 /// Stores one delivery for each recipient of each message. Returns how many.
 pub(super) async fn deliver(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     mut messages: Vec<AlertMessage>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<u64, StoreError> {
     if messages.is_empty() {
         return Ok(0);
     }
     let channels = channels::all(tx, organisation_id).await?;
-    let channels: BTreeMap<Uuid, (Vec<String>, Channel)> = channels
+    let channels: BTreeMap<ChannelId, (Vec<String>, Channel)> = channels
         .into_iter()
         .map(|channel| (channel.id, (channel.config.recipients(), channel)))
         .collect();
@@ -78,7 +79,7 @@ async fn paced(
     messages: &[AlertMessage],
 ) -> Result<u64, StoreError> {
     let is_minor = |notice: &Notice| notice.severity != "critical";
-    let mut counts: BTreeMap<Uuid, (usize, usize)> = BTreeMap::new();
+    let mut counts: BTreeMap<ChannelId, (usize, usize)> = BTreeMap::new();
     for message in messages {
         let (all, minor) = counts.entry(message.channel_id).or_default();
         (*all, *minor) = (*all + 1, *minor + usize::from(is_minor(&message.notice)));

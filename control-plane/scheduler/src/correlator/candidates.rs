@@ -6,18 +6,19 @@
 use crate::limits::{
     CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS, CORRELATED_MINOR_INTENTS,
 };
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_MS};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::intents::{self, IntentLimits, Waiting};
 use hyperverge_control_store::{StoreError, Tx, groups, monitors};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The pending notifications that matter at `now`.
 pub(super) async fn intents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
 ) -> Result<Vec<Waiting>, StoreError> {
     let next = intents::waiting(tx, organisation_id, CORRELATED_BYSTANDERS).await?;
     if (next.len() as i64) < CORRELATED_BYSTANDERS {
@@ -32,9 +33,9 @@ pub(super) async fn intents(
 /// The incidents that wait, and the open ones that may influence their notifications.
 pub(super) async fn incidents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    waiting: &BTreeSet<Uuid>,
-    now: i64,
+    organisation_id: OrganisationId,
+    waiting: &BTreeSet<IncidentId>,
+    now: Timestamp,
 ) -> Result<Vec<Incident>, StoreError> {
     let recent = now - RECENT_WARNING_MS;
     let mut found =
@@ -55,8 +56,8 @@ pub(super) async fn incidents(
 /// The outages of what these monitors depend on, unless that is one of them.
 pub(super) async fn of_parents(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    known: &BTreeMap<Uuid, MonitorFacts>,
+    organisation_id: OrganisationId,
+    known: &BTreeMap<MonitorId, MonitorFacts>,
 ) -> Result<Vec<Incident>, StoreError> {
     let names: BTreeSet<String> =
         known.values().flat_map(|monitor| monitor.spec.depends_on.clone()).collect();
@@ -64,6 +65,6 @@ pub(super) async fn of_parents(
         return Ok(Vec::new());
     }
     let ids = monitors::ids_of(tx, organisation_id, names.into_iter().collect()).await?;
-    let missing: Vec<Uuid> = ids.into_values().filter(|id| !known.contains_key(id)).collect();
+    let missing: Vec<MonitorId> = ids.into_values().filter(|id| !known.contains_key(id)).collect();
     incidents::outages_of(tx, organisation_id, &missing).await
 }

@@ -1,17 +1,17 @@
 //! Finds outages that lay within a silence or a maintenance window. Their results may arrive after
 //! it has ended.
 
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_store::{StoreError, Tx, suppressions};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Those of the `waiting` incidents that are over, notified nobody, and were covered all the time.
 pub(super) async fn covered(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     waiting: &[&Incident],
-) -> Result<BTreeSet<Uuid>, StoreError> {
+) -> Result<BTreeSet<IncidentId>, StoreError> {
     let unnotified = waiting.iter().filter(|one| !one.paged);
     let over: Vec<_> = unnotified
         .filter_map(|one| Some((one.id, one.monitor_id()?, one.started_at..one.ended_at()?)))
@@ -20,7 +20,7 @@ pub(super) async fn covered(
     let Some(all) = spans.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(BTreeSet::new());
     };
-    let monitors: BTreeSet<Uuid> = over.iter().map(|(_, monitor_id, _)| *monitor_id).collect();
+    let monitors: BTreeSet<MonitorId> = over.iter().map(|(_, monitor_id, _)| *monitor_id).collect();
     let monitors = monitors.into_iter().collect();
     let times = suppressions::covering(tx, organisation_id, monitors, &all).await?;
     let covered = over.iter().filter(|(_, monitor_id, span)| {

@@ -3,10 +3,11 @@
 //! Of a large organisation it reads a sample. That estimates how many monitors are healthy, and
 //! shows whether a comparison of all monitors is worth its time.
 
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::FleetSnapshot;
 use hyperverge_control_store::samples::{self, Sample};
 use hyperverge_control_store::{StoreError, Tx, assignments, monitors, sightings};
-use uuid::Uuid;
 
 /// A sample, and what agents see of at least its monitors.
 pub(super) struct SampledFleet {
@@ -27,8 +28,8 @@ impl LazyFleet {
     pub(super) async fn get(
         &mut self,
         tx: &mut Tx,
-        organisation_id: Uuid,
-        now: i64,
+        organisation_id: OrganisationId,
+        now: Timestamp,
     ) -> Result<&mut SampledFleet, StoreError> {
         if let Some(known) = self.0.take() {
             return Ok(self.0.insert(known));
@@ -46,8 +47,8 @@ impl LazyFleet {
 /// The regions, and these monitors with their states.
 pub(super) async fn read(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<FleetSnapshot, StoreError> {
     let regions = assignments::regions(tx, organisation_id).await?;
     Ok(FleetSnapshot {

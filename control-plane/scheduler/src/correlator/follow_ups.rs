@@ -8,17 +8,17 @@ use super::alerts::{self, Request};
 use super::large_groups;
 use crate::limits::{HUGE_OUTAGE, MARKS_IN_ROUND};
 use crate::table::FOLLOW_UPS;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, groups, states};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Handles every organisation. A failure in one does not stop the others.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let mut due = marked(shared).await?;
-    let all = due.iter().filter(|(_, incidents)| incidents.contains(&Uuid::nil()));
-    let all: Vec<Uuid> = all.map(|(organisation_id, _)| *organisation_id).collect();
+    let all = due.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
+    let all: Vec<OrganisationId> = all.map(|(organisation_id, _)| *organisation_id).collect();
     for organisation_id in &all {
         let mut tx = shared.store.begin().await?;
         marks::spread(&mut tx, *organisation_id).await?;
@@ -29,7 +29,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     }
     let mut failed = Ok(());
     for (organisation_id, mut incidents) in due {
-        incidents.remove(&Uuid::nil());
+        incidents.remove(&IncidentId::nil());
         let members = members(shared, organisation_id, &incidents).await?;
         while !incidents.is_empty() && has_turn(shared, organisation_id).await? {
             let some = large_groups::take_some(&mut incidents, &members);
@@ -45,9 +45,9 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
 /// The size of each incident's group, unless there is nothing to divide.
 async fn members(
     shared: &Shared,
-    organisation_id: Uuid,
-    incidents: &BTreeSet<Uuid>,
-) -> Result<BTreeMap<Uuid, u32>, StoreError> {
+    organisation_id: OrganisationId,
+    incidents: &BTreeSet<IncidentId>,
+) -> Result<BTreeMap<IncidentId, u32>, StoreError> {
     if incidents.len() < 2 {
         return Ok(BTreeMap::new());
     }
@@ -55,7 +55,7 @@ async fn members(
     groups::members_by_incident(&mut tx, organisation_id, incidents.iter().copied().collect()).await
 }
 
-async fn has_turn(shared: &Shared, organisation_id: Uuid) -> Result<bool, StoreError> {
+async fn has_turn(shared: &Shared, organisation_id: OrganisationId) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     if !states::has_more_streaks_than(&mut tx, organisation_id, HUGE_OUTAGE).await? {
         return Ok(true);
@@ -67,7 +67,9 @@ async fn has_turn(shared: &Shared, organisation_id: Uuid) -> Result<bool, StoreE
     Ok(lease.is_some())
 }
 
-async fn marked(shared: &Shared) -> Result<BTreeMap<Uuid, BTreeSet<Uuid>>, StoreError> {
+async fn marked(
+    shared: &Shared,
+) -> Result<BTreeMap<OrganisationId, BTreeSet<IncidentId>>, StoreError> {
     let mut tx = shared.store.read().await?;
     let (now, mut due) = (tx.now().await?, BTreeMap::<_, BTreeSet<_>>::new());
     for (organisation_id, incident_id) in marks::due(&mut tx, now, MARKS_IN_ROUND).await? {
@@ -79,9 +81,9 @@ async fn marked(shared: &Shared) -> Result<BTreeMap<Uuid, BTreeSet<Uuid>>, Store
 /// Returns the incidents whose marks it has answered.
 async fn settle(
     shared: &Shared,
-    organisation_id: Uuid,
-    incidents: Vec<Uuid>,
-) -> Result<BTreeSet<Uuid>, StoreError> {
+    organisation_id: OrganisationId,
+    incidents: Vec<IncidentId>,
+) -> Result<BTreeSet<IncidentId>, StoreError> {
     let settings = shared.settings();
     let request =
         Request { incidents, public_url: &settings.server.public_url, ..Request::default() };

@@ -1,21 +1,22 @@
 //! Limits how many members of groups one transaction compares, because a comparison reads a whole group.
 
 use crate::limits::{COMPARED_MEMBERS, FOLLOWED_MEMBERS, MARKS_AT_ONCE};
+use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{Mark, PagingChanges};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, Tx, groups};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Leaves large groups, and many small ones, to the task `follow_ups`, which holds no lock while it reads.
 /// Returns the other incidents.
 pub(super) async fn mark(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &PagingChanges,
-    now: i64,
-) -> Result<Vec<Uuid>, StoreError> {
-    let ids: Vec<Uuid> = changes.compared.keys().flatten().copied().collect();
+    now: Timestamp,
+) -> Result<Vec<IncidentId>, StoreError> {
+    let ids: Vec<GroupId> = changes.compared.keys().flatten().copied().collect();
     let sizes = match ids.is_empty() {
         true => BTreeMap::new(),
         false => groups::sizes(tx, organisation_id, ids).await?,
@@ -27,9 +28,11 @@ pub(super) async fn mark(
         let is_new = group.is_none_or(|id| changes.formed.values().any(|formed| formed.id == id));
         let together = if is_new { members } else { compared + members };
         match incidents.first().filter(|_| together > COMPARED_MEMBERS) {
-            Some(id) => {
-                large.push(Mark { incident_id: *id, due_at: 0, announced_since: Some(now) })
-            }
+            Some(id) => large.push(Mark {
+                incident_id: *id,
+                due_at: Timestamp::UNIX_EPOCH,
+                announced_since: Some(now),
+            }),
             None => {
                 compared += if is_new { 0 } else { members };
                 others.extend(incidents);
@@ -42,7 +45,10 @@ pub(super) async fn mark(
 
 /// Removes the incidents of the next transaction of `follow_ups` from `marked`: at least one.
 /// `members` has the sizes of their groups.
-pub(super) fn take_some(marked: &mut BTreeSet<Uuid>, members: &BTreeMap<Uuid, u32>) -> Vec<Uuid> {
+pub(super) fn take_some(
+    marked: &mut BTreeSet<IncidentId>,
+    members: &BTreeMap<IncidentId, u32>,
+) -> Vec<IncidentId> {
     let (mut taken, mut together) = (Vec::new(), 0);
     while taken.len() < MARKS_AT_ONCE
         && together < FOLLOWED_MEMBERS
@@ -60,7 +66,7 @@ mod tests {
 
     #[test]
     fn large_groups_are_compared_apart_and_single_incidents_together() {
-        let mut marked: BTreeSet<Uuid> = (0..300).map(Uuid::from_u128).collect();
+        let mut marked: BTreeSet<IncidentId> = (0..300).map(IncidentId::from_u128).collect();
         let sizes = [3 * FOLLOWED_MEMBERS, FOLLOWED_MEMBERS / 2, FOLLOWED_MEMBERS / 2];
         let members = marked.iter().copied().zip(sizes).collect();
         let counts = [(); 4].map(|()| take_some(&mut marked, &members).len());

@@ -4,11 +4,13 @@ use super::covered::covered;
 use super::fleet::LazyFleet;
 use super::{candidates, offline};
 use crate::limits;
+use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     MonitorFacts, PagingSnapshot, ParentFacts, Reception, Waiting, WaitingIntent,
     is_about_certificate,
 };
+use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{affected, monitor_facts};
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::intents::Waiting as StoredIntent;
@@ -19,22 +21,21 @@ use hyperverge_control_store::{
 use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// How old a result may be whose address or certificate is used, ms.
-pub(super) const RESULTS_MS: i64 = 900_000;
+pub(super) const RESULTS_MS: TimeDelta = TimeDelta::from_mins(15);
 
 /// Reads the snapshot, and locks nothing.
 pub(super) async fn load(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     seen: &mut LazyFleet,
-    now: i64,
+    now: Timestamp,
 ) -> Result<PagingSnapshot, StoreError> {
     let waiting = candidates::intents(tx, organisation_id, now).await?;
-    let waits: BTreeSet<Uuid> = waiting.iter().map(|one| one.intent.incident_id).collect();
+    let waits: BTreeSet<IncidentId> = waiting.iter().map(|one| one.intent.incident_id).collect();
     let all = candidates::incidents(tx, organisation_id, &waits, now).await?;
-    let mut incidents: BTreeMap<Uuid, Incident> =
+    let mut incidents: BTreeMap<IncidentId, Incident> =
         all.into_iter().map(|one| (one.id, one)).collect();
     let groups = open_groups(tx, organisation_id, &incidents).await?;
     let leads = groups.values().map(|(group, _)| group.lead_incident_id);
@@ -42,13 +43,13 @@ pub(super) async fn load(
     let leads = incidents::these(tx, organisation_id, leads).await?;
     incidents.extend(leads.into_iter().map(|one| (one.id, one)));
     let speaking = incidents.values().filter(|one| waits.contains(&one.id));
-    let speaking: Vec<Uuid> = speaking.filter_map(Incident::monitor_id).collect();
+    let speaking: Vec<MonitorId> = speaking.filter_map(Incident::monitor_id).collect();
     let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
     let mut monitors = monitors.await?;
     loop {
         let parents = candidates::of_parents(tx, organisation_id, &monitors).await?.into_iter();
         let parents = parents.filter(|one| !incidents.contains_key(&one.id));
-        let parents: BTreeMap<Uuid, Incident> = parents.map(|one| (one.id, one)).collect();
+        let parents: BTreeMap<IncidentId, Incident> = parents.map(|one| (one.id, one)).collect();
         if parents.is_empty() {
             break;
         }
@@ -81,10 +82,10 @@ pub(super) async fn load(
 /// What became of the alerts of the outages of these monitors.
 async fn receptions(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: &BTreeMap<Uuid, Incident>,
+    organisation_id: OrganisationId,
+    incidents: &BTreeMap<IncidentId, Incident>,
     names: &BTreeSet<String>,
-) -> Result<BTreeMap<Uuid, Reception>, StoreError> {
+) -> Result<BTreeMap<IncidentId, Reception>, StoreError> {
     let outages = incidents.values().filter(|it| it.paged && names.contains(&it.subject_name));
     let outages: Vec<&Incident> = outages.collect();
     let found =
@@ -114,10 +115,10 @@ pub(super) fn waiting_intent(
 /// those whose incidents are all resolved.
 async fn open_groups(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: &BTreeMap<Uuid, Incident>,
-) -> Result<BTreeMap<Uuid, (StoredGroup, u32)>, StoreError> {
-    let named: BTreeSet<Uuid> = incidents.values().filter_map(|one| one.group_id).collect();
+    organisation_id: OrganisationId,
+    incidents: &BTreeMap<IncidentId, Incident>,
+) -> Result<BTreeMap<GroupId, (StoredGroup, u32)>, StoreError> {
+    let named: BTreeSet<GroupId> = incidents.values().filter_map(|one| one.group_id).collect();
     let limit = limits::CORRELATED_GROUPS;
     let mut all = groups::open(tx, organisation_id, limit).await?;
     all.extend(groups::over(tx, organisation_id, limit).await?);
@@ -125,7 +126,7 @@ async fn open_groups(
         let named = groups::some(tx, organisation_id, named.into_iter().collect()).await?;
         all.extend(named.into_iter().filter(|group| group.resolved_at.is_none()));
     }
-    let groups: BTreeMap<Uuid, StoredGroup> =
+    let groups: BTreeMap<GroupId, StoredGroup> =
         all.into_iter().map(|group| (group.id, group)).collect();
     if groups.is_empty() {
         return Ok(BTreeMap::new());
@@ -142,15 +143,14 @@ async fn open_groups(
 /// The monitors of these incidents. If something waits, they have what groups are formed by.
 pub(super) async fn monitors(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: &BTreeMap<Uuid, Incident>,
-    (speaking, nothing_waits): (&[Uuid], bool),
-    now: i64,
-) -> Result<BTreeMap<Uuid, MonitorFacts>, StoreError> {
+    organisation_id: OrganisationId,
+    incidents: &BTreeMap<IncidentId, Incident>,
+    (speaking, nothing_waits): (&[MonitorId], bool),
+    now: Timestamp,
+) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
     let mut found = monitor_facts(tx, organisation_id, incidents, speaking, now).await?;
     if !nothing_waits {
-        let (ids, since_us) =
-            (found.keys().copied().collect(), (now - RESULTS_MS).saturating_mul(1_000));
+        let (ids, since_us) = (found.keys().copied().collect(), (now - RESULTS_MS).to_micros());
         let mut addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
         let mut certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
         for (id, facts) in &mut found {
@@ -164,17 +164,17 @@ pub(super) async fn monitors(
 /// The fingerprints of certificates, for failures that are about a certificate.
 async fn fingerprints(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    incidents: &BTreeMap<Uuid, Incident>,
-    since_us: i64,
-) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    organisation_id: OrganisationId,
+    incidents: &BTreeMap<IncidentId, Incident>,
+    since_us: TimestampMicros,
+) -> Result<BTreeMap<MonitorId, String>, StoreError> {
     let about_one = incidents.values().filter(|incident| is_about_certificate(incident));
-    let ids: Vec<Uuid> = about_one.filter_map(Incident::monitor_id).collect();
+    let ids: Vec<MonitorId> = about_one.filter_map(Incident::monitor_id).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
     let details = sightings::details(tx, organisation_id, ids, since_us).await?;
-    let fingerprint = |(monitor_id, bytes): (Uuid, Vec<u8>)| {
+    let fingerprint = |(monitor_id, bytes): (MonitorId, Vec<u8>)| {
         let tls = wire::Details::decode(bytes.as_slice()).ok()?.tls?;
         (!tls.fingerprint.is_empty()).then(|| (monitor_id, hex::encode(&tls.fingerprint)))
     };
@@ -184,19 +184,19 @@ async fn fingerprints(
 /// The state of the monitors with these names, which others depend on.
 async fn parents(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     named: BTreeSet<String>,
-    now: i64,
+    now: Timestamp,
 ) -> Result<BTreeMap<String, ParentFacts>, StoreError> {
     if named.is_empty() {
         return Ok(BTreeMap::new());
     }
     let by_name = monitors::ids_of(tx, organisation_id, named.into_iter().collect()).await?;
-    let ids: Vec<Uuid> = by_name.values().copied().collect();
+    let ids: Vec<MonitorId> = by_name.values().copied().collect();
     let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
     let confirmations = confirmations::newest(tx, organisation_id, ids.clone(), now).await?;
     let watched = states::watched(tx, organisation_id, &ids).await?;
-    let seen: BTreeMap<Uuid, Option<i64>> =
+    let seen: BTreeMap<MonitorId, Option<Timestamp>> =
         watched.iter().map(|it| (it.monitor_id, it.seen_healthy_at(now))).collect();
     let downs = incidents::downs(tx, organisation_id, ids).await?;
     let facts = by_name.into_iter().filter_map(|(name, id)| {

@@ -2,16 +2,17 @@
 
 use super::covered::covered;
 use super::load::{monitors, waiting_intent};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{PagingSnapshot, WaitingIntent};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, incidents, intents, states};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The incidents that have changed since they were read, and their present intents.
 #[derive(Debug, Default)]
 pub(super) struct Changed {
-    pub(super) incidents: BTreeSet<Uuid>,
+    pub(super) incidents: BTreeSet<IncidentId>,
     intents: Vec<WaitingIntent>,
 }
 
@@ -19,22 +20,22 @@ pub(super) struct Changed {
 /// because messages add events to the leads.
 pub(super) async fn lock(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     snapshot: &PagingSnapshot,
-    wanted: impl Fn(&Uuid) -> bool,
+    wanted: impl Fn(&IncidentId) -> bool,
 ) -> Result<Changed, StoreError> {
     let read = by_incident(snapshot.intents.iter().filter(|it| wanted(&it.incident_id)));
     let waiting = read.keys().filter_map(|id| snapshot.incidents.get(id));
     let groups = waiting.clone().filter_map(|it| snapshot.groups.get(&it.group_id?));
     let leads = groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
-    let locked: BTreeSet<Uuid> =
+    let locked: BTreeSet<MonitorId> =
         waiting.clone().chain(leads).filter_map(Incident::monitor_id).collect();
     if locked.is_empty() {
         return Ok(Changed::default());
     }
     states::lock(tx, organisation_id, locked.into_iter().collect()).await?;
     let waiting = waiting.filter(|it| it.monitor_id().is_some());
-    let ids: Vec<Uuid> = waiting.clone().map(|it| it.id).collect();
+    let ids: Vec<IncidentId> = waiting.clone().map(|it| it.id).collect();
     let versions = incidents::versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::waiting_of(tx, organisation_id, ids).await?;
     let mut intents: Vec<WaitingIntent> = intents.into_iter().map(waiting_intent).collect();
@@ -43,7 +44,7 @@ pub(super) async fn lock(
         versions.get(&it.id) != Some(&(it.last_event, it.started_at, it.recovered_at))
             || present.get(&it.id) != read.get(&it.id)
     };
-    let incidents: BTreeSet<Uuid> = waiting.filter(has_changed).map(|it| it.id).collect();
+    let incidents: BTreeSet<IncidentId> = waiting.filter(has_changed).map(|it| it.id).collect();
     intents.retain(|it| incidents.contains(&it.incident_id));
     Ok(Changed { incidents, intents })
 }
@@ -51,10 +52,10 @@ pub(super) async fn lock(
 /// Reads the changed incidents again.
 pub(super) async fn renew(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     snapshot: &mut PagingSnapshot,
     Changed { incidents: ids, intents }: Changed,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     snapshot.intents.retain(|it| !ids.contains(&it.incident_id));
     snapshot.intents.extend(intents);
@@ -62,7 +63,7 @@ pub(super) async fn renew(
     snapshot.covered.retain(|id| !ids.contains(id));
     let found = incidents::these(tx, organisation_id, ids.into_iter().collect()).await?;
     snapshot.covered.extend(covered(tx, organisation_id, &Vec::from_iter(&found)).await?);
-    let speaking: Vec<Uuid> = found.iter().filter_map(Incident::monitor_id).collect();
+    let speaking: Vec<MonitorId> = found.iter().filter_map(Incident::monitor_id).collect();
     let found = found.into_iter().map(|it| (it.id, it)).collect();
     snapshot.monitors.extend(monitors(tx, organisation_id, &found, (&speaking, false), now).await?);
     snapshot.incidents.extend(found);
@@ -72,8 +73,8 @@ pub(super) async fn renew(
 /// The event and the time of each intent.
 fn by_incident<'a>(
     intents: impl Iterator<Item = &'a WaitingIntent>,
-) -> BTreeMap<Uuid, BTreeSet<(i64, i64)>> {
-    let mut found: BTreeMap<Uuid, BTreeSet<_>> = BTreeMap::new();
+) -> BTreeMap<IncidentId, BTreeSet<(i64, Timestamp)>> {
+    let mut found: BTreeMap<IncidentId, BTreeSet<_>> = BTreeMap::new();
     for WaitingIntent { incident_id, waiting, .. } in intents {
         found.entry(*incident_id).or_default().insert((waiting.event_number, waiting.due_at));
     }

@@ -36,6 +36,8 @@ use async_trait::async_trait;
 use fleet::LazyFleet;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::DISTRUSTED;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, ProcessId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::Retrying;
@@ -46,31 +48,31 @@ use hyperverge_control_store::{StoreError, Tx, groups, incidents, sightings, sta
 use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use uuid::Uuid;
 
 /// The shortest and the longest pause between two comparisons of agents while no notification is
 /// due, ms. It grows while they find nothing. Before anybody is notified, suspicious agents are
 /// always compared.
-const COMPARE_EVERY_MS: (i64, i64) = (1_000, 10_000);
+const COMPARE_EVERY_MS: (TimeDelta, TimeDelta) =
+    (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
 
 /// The longest such pause in a large organisation, whose comparison reads a thousand monitors, ms.
-const COMPARE_SAMPLE_EVERY_MS: i64 = 30_000;
+const COMPARE_SAMPLE_EVERY_MS: TimeDelta = TimeDelta::from_secs(30);
 /// How long a comparison from before the transaction is valid, ms.
-const FLEET_VALID_MS: i64 = 2_000;
+const FLEET_VALID_MS: TimeDelta = TimeDelta::from_secs(2);
 
 /// What a correlator remembers between rounds.
 #[derive(Debug)]
 pub struct Correlator {
-    holder: Uuid,
+    holder: ProcessId,
     /// When each organisation's agents were compared, and for how many ms that is valid.
-    compared: BTreeMap<Uuid, (i64, i64)>,
+    compared: BTreeMap<OrganisationId, (Timestamp, TimeDelta)>,
     /// The longest pause that an organisation needs after its last round.
     pause: Duration,
 }
 
 impl Correlator {
     /// Creates a correlator that holds its leases as `holder`.
-    pub fn new(holder: Uuid) -> Self {
+    pub fn new(holder: ProcessId) -> Self {
         Self { holder, compared: BTreeMap::new(), pause: Duration::ZERO }
     }
 }
@@ -109,8 +111,8 @@ pub async fn round(shared: &Shared, correlator: &mut Correlator) -> Result<(), S
 async fn organisation(
     shared: &Shared,
     correlator: &mut Correlator,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let holder = correlator.holder;
@@ -142,8 +144,8 @@ async fn organisation(
 async fn worth_it(
     shared: &Shared,
     correlator: &mut Correlator,
-    organisation_id: Uuid,
-    now: i64,
+    organisation_id: OrganisationId,
+    now: Timestamp,
 ) -> Result<Option<bool>, StoreError> {
     let mut tx = shared.store.read().await?;
     let failing = i64::try_from(UNRELATED).unwrap_or(i64::MAX);
@@ -173,7 +175,7 @@ async fn worth_it(
 /// How long a comparison at `now` is valid if it finds nothing, in ms; `None` while the `last` one
 /// is still valid. The time doubles, because an agent may fail a few targets for days. A clock that
 /// was set back makes the last comparison invalid.
-fn good_for(last: Option<(i64, i64)>, now: i64) -> Option<i64> {
+fn good_for(last: Option<(Timestamp, TimeDelta)>, now: Timestamp) -> Option<TimeDelta> {
     let (least, most) = COMPARE_EVERY_MS;
     let Some((at, good_for)) = last else { return Some(least) };
     (!(at..at + good_for).contains(&now)).then(|| (2 * good_for).min(most))
@@ -198,7 +200,7 @@ pub async fn settle(
         return Ok(Duration::ZERO);
     };
     let now = tx.now().await?;
-    let early = early.filter(|(at, _)| (*at..at + FLEET_VALID_MS).contains(&now));
+    let early = early.filter(|(at, _)| (*at..*at + FLEET_VALID_MS).contains(&now));
     let must_compare = suspicious && early.is_none();
     let mut seen = early.map(|(_, seen)| seen).unwrap_or_default();
     let compared = match must_compare {
@@ -244,11 +246,11 @@ pub async fn settle(
 /// an incident.
 async fn subjects(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     waiting: &[Waiting],
-) -> Result<BTreeSet<Uuid>, StoreError> {
-    let ids: BTreeSet<Uuid> = waiting.iter().map(|one| one.intent.incident_id).collect();
-    let ids: Vec<Uuid> = ids.into_iter().collect();
+) -> Result<BTreeSet<MonitorId>, StoreError> {
+    let ids: BTreeSet<IncidentId> = waiting.iter().map(|one| one.intent.incident_id).collect();
+    let ids: Vec<IncidentId> = ids.into_iter().collect();
     let mut monitors = incidents::monitors_of(tx, organisation_id, ids.clone()).await?;
     monitors.extend(groups::leads(tx, organisation_id, ids).await?);
     Ok(monitors)
@@ -274,13 +276,20 @@ mod tests {
     #[test]
     fn what_is_as_it_was_is_compared_less_and_less_often() {
         let (mut last, mut at) = (None, Vec::new());
-        for now in (0..60_000).step_by(500) {
+        for now in (0..60_000).step_by(500).map(Timestamp::from_millis) {
             if let Some(rest) = good_for(last, now) {
                 last = Some((now, rest));
-                at.push(now);
+                at.push(now.as_millis());
             }
         }
         assert_eq!(at, [0, 1_000, 3_000, 7_000, 15_000, 25_000, 35_000, 45_000, 55_000]);
-        assert!(good_for(Some((9_000, 4_000)), 8_999).is_some(), "the clock was set back");
+        assert!(
+            good_for(
+                Some((Timestamp::from_millis(9_000), TimeDelta::from_secs(4))),
+                Timestamp::from_millis(8_999)
+            )
+            .is_some(),
+            "the clock was set back"
+        );
     }
 }

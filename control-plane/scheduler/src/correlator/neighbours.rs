@@ -2,22 +2,23 @@
 
 use super::fleet::{LazyFleet, SampledFleet};
 use super::load::RESULTS_MS;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     Cause, CauseKind, Input, Neighbours, PagingSnapshot, causes_to_count, population,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, sightings};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Counts the monitors that share what the candidates have in common.
 pub(super) async fn count_neighbours(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     snapshot: &PagingSnapshot,
     input: &Input,
     seen: &mut LazyFleet,
-    now: i64,
+    now: Timestamp,
 ) -> Result<BTreeMap<Cause, u32>, StoreError> {
     let wanted = causes_to_count(input);
     if wanted.is_empty() {
@@ -29,7 +30,7 @@ pub(super) async fn count_neighbours(
     let mut neighbours =
         Neighbours { healthy, weight: Some(sample.weight), ..Neighbours::default() };
     if wanted.keys().any(|cause| cause.kind != CauseKind::Region) {
-        let since_us = (now - RESULTS_MS).saturating_mul(1_000);
+        let since_us = (now - RESULTS_MS).to_micros();
         let ids = neighbours.healthy.keys().copied().collect();
         neighbours.addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
     }

@@ -3,21 +3,22 @@
 
 use super::fleet::LazyFleet;
 use hyperverge_control_core::correlation::{SILENT, Verdict};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::{Finding, Incident};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, incidents};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// When each region last saw any target healthy. Only read if a waiting incident is about a monitor
 /// that is down and that a single region checks.
 pub(super) async fn regions_healthy(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     waiting: &[&Incident],
     seen: &mut LazyFleet,
-    now: i64,
-) -> Result<BTreeMap<String, i64>, StoreError> {
+    now: Timestamp,
+) -> Result<BTreeMap<String, Timestamp>, StoreError> {
     let alone = |one: &&Incident| one.verdict == Verdict::Down && one.regions.len() == 1;
     if !waiting.iter().any(alone) {
         return Ok(BTreeMap::new());
@@ -29,7 +30,7 @@ pub(super) async fn regions_healthy(
 /// about a monitor without data.
 pub(super) async fn silent_regions(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     waiting: &[&Incident],
 ) -> Result<BTreeSet<String>, StoreError> {
     let no_data = |one: &&Incident| Finding::stored(one.verdict, one.scope) == Finding::NoData;

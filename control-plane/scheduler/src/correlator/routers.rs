@@ -1,28 +1,29 @@
 //! Adds the last router that answered to what a notification says about a region.
 
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::paging::AlertMessage;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::is_connect_failure;
 use hyperverge_control_store::traces::{self, Trace};
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The traces of the incidents that are about to be reported.
 #[derive(Default)]
-pub(super) struct Routers(BTreeMap<Uuid, Vec<Trace>>);
+pub(super) struct Routers(BTreeMap<IncidentId, Vec<Trace>>);
 
 impl Routers {
     pub(super) async fn load(
         tx: &mut Tx,
-        organisation_id: Uuid,
+        organisation_id: OrganisationId,
         notices: &[AlertMessage],
-        now: i64,
+        now: Timestamp,
     ) -> Result<Self, StoreError> {
         let cannot_connect = |new: &&AlertMessage| {
             new.notice.regions.iter().any(|region| is_connect_failure(region.reason.as_deref()))
         };
-        let ids: Vec<Uuid> =
+        let ids: Vec<IncidentId> =
             notices.iter().filter(cannot_connect).map(|new| new.notice.incident_id).collect();
         if ids.is_empty() {
             return Ok(Self::default());

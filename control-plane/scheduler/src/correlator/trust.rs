@@ -3,24 +3,25 @@
 
 use super::fleet::{self, LazyFleet, SampledFleet};
 use crate::limits;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::paging::network_of;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{FleetSnapshot, Plan, TrustChanges, decide};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, sightings, states};
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 /// How old a result may be whose address is used, ms.
-const ADDRESS_MS: i64 = 900_000;
+const ADDRESS_MS: TimeDelta = TimeDelta::from_mins(15);
 
 /// Compares the organisation's agents at `now`. A sample alone never changes whom we trust.
 pub(super) async fn compare(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     seen: &mut LazyFleet,
-    now: i64,
+    now: Timestamp,
 ) -> Result<TrustChanges, StoreError> {
     let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
     let mut changes = compare_by(tx, organisation_id, fleet, now).await?;
@@ -40,8 +41,8 @@ pub(super) async fn compare(
 /// fleet if it finds nothing. A small organisation is compared within the round.
 pub(super) async fn compare_early(
     store: &Store,
-    organisation_id: Uuid,
-) -> Result<Option<(i64, LazyFleet)>, StoreError> {
+    organisation_id: OrganisationId,
+) -> Result<Option<(Timestamp, LazyFleet)>, StoreError> {
     let mut tx = store.read().await?;
     if !samples::is_needed(&mut tx, organisation_id).await? {
         return Ok(None);
@@ -54,16 +55,16 @@ pub(super) async fn compare_early(
 
 async fn compare_by(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     fleet: &mut FleetSnapshot,
-    now: i64,
+    now: Timestamp,
 ) -> Result<TrustChanges, StoreError> {
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
     fleet.incidents =
         open.into_iter().map(|it| (it.subject_kind, it.subject_id, it.cause)).collect();
     fleet.agents = agents::standings(tx, organisation_id).await?;
     let failing = fleet.failing().into_iter().collect();
-    let since_us = (now - ADDRESS_MS).saturating_mul(1_000);
+    let since_us = (now - ADDRESS_MS).to_micros();
     let addresses = sightings::addresses(tx, organisation_id, failing, since_us).await?;
     let networks = addresses
         .into_iter()
@@ -75,9 +76,9 @@ async fn compare_by(
 /// Marks agents as distrusted, or as trusted again.
 pub(super) async fn write_votes(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &TrustChanges,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let Plan { lose, regain, .. } = &changes.plan;
     if !lose.is_empty() {
@@ -93,10 +94,10 @@ pub(super) async fn write_votes(
 /// so that these rows are the newest.
 pub(super) async fn reset_states(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &TrustChanges,
 ) -> Result<(), StoreError> {
-    let monitors: Vec<Uuid> = changes.regained_monitors().into_iter().collect();
+    let monitors: Vec<MonitorId> = changes.regained_monitors().into_iter().collect();
     if monitors.is_empty() {
         return Ok(());
     }
@@ -111,10 +112,10 @@ pub(super) async fn reset_states(
 /// Opens and resolves the incidents about agents and regions.
 pub(super) async fn write_incidents(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     changes: &TrustChanges,
-    group_wait_ms: i64,
-    now: i64,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
     for fault in &changes.plan.open {

@@ -3,8 +3,10 @@
 
 use crate::limits::DIFFERING_MONITORS;
 use hyperverge_control_core::differences::incident::{Input, SubjectChange, plan};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::{LatencySubject, Track};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::latency::{compared, slowdowns};
@@ -12,11 +14,10 @@ use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, routes, suppressions};
 use serde_json::json;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 const KIND: SubjectKind = SubjectKind::Latency;
 /// A slowdown that ended earlier than this does not explain the end of an incident, ms.
-const RECENT_END_MS: i64 = 60_000;
+const RECENT_END_MS: TimeDelta = TimeDelta::from_mins(1);
 
 pub(super) async fn update(shared: &Shared, lease: &Lease) -> Result<(), StoreError> {
     let organisations = slowdowns::organisations(&mut shared.store.read().await?).await?;
@@ -29,7 +30,7 @@ pub(super) async fn update(shared: &Shared, lease: &Lease) -> Result<(), StoreEr
 async fn update_organisation(
     shared: &Shared,
     lease: &Lease,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;

@@ -7,6 +7,7 @@ use crate::limits::{COMPACTED_AFTER, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARN
 use crate::table::LATENCY;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::latency::{Detector, Slowdown};
+use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::history::DATED_FROM_US;
@@ -48,24 +49,25 @@ async fn learn(
     lease: &Lease,
     due: BTreeSet<i64>,
     is_learning: bool,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let mut visits = Vec::new();
     let due = bands::load(&mut tx, due).await?;
     let new = due.iter().filter(|it| it.baseline.read_until_us.is_none());
-    let new: Vec<_> = new.map(|it| (&it.series, DATED_FROM_US..=i64::MAX)).collect();
+    let new: Vec<_> = new.map(|it| (&it.series, DATED_FROM_US..=TimestampMicros::MAX)).collect();
     let first = results::spans(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
     let mut first = first.into_iter();
-    let packed_until_us = now * 1_000 - COMPACTED_AFTER.as_micros() as i64;
-    let unread = |it: &DueSeries| Some((it.series.id, it.baseline.read_until_us? + 1));
+    let packed_until_us = (now - TimeDelta::from_std(COMPACTED_AFTER)).to_micros();
+    let unread =
+        |it: &DueSeries| Some((it.series.id, it.baseline.read_until_us? + Micros::MICROSECOND));
     let recent = due.iter().filter_map(unread).filter(|(_, from_us)| *from_us > packed_until_us);
     let mut recent = results::timings_from(&mut tx, recent.collect()).await?;
     for mut series in due {
         let checks: Vec<NewResult> = match (recent.remove(&series.series.id), unread(&series)) {
             (Some(checks), _) => checks,
             (None, Some((_, from_us))) => {
-                let (range, oldest) = (from_us..=i64::MAX, Direction::OldestFirst);
+                let (range, oldest) = (from_us..=TimestampMicros::MAX, Direction::OldestFirst);
                 let checks =
                     results::span(&mut tx, &series.series, range, oldest, LEARNED_CHECKS).await?;
                 checks.into_iter().map(|check| check.row).collect()
@@ -97,8 +99,8 @@ fn visit(
     due: &mut DueSeries,
     checks: &[NewResult],
     is_learning: bool,
-    now: i64,
-) -> (Vec<Slowdown>, i64) {
+    now: Timestamp,
+) -> (Vec<Slowdown>, Timestamp) {
     let (baseline, rule) = (&mut due.baseline, &due.rule);
     let retargeted = due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
     let mut changed = Vec::from_iter(retargeted);

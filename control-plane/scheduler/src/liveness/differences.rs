@@ -4,6 +4,8 @@ use super::guarded;
 use crate::limits::COMPARED;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::agreement::{CHECKS, Difference, RegionReadings, compare, step};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::comparisons::{self, Compared};
@@ -13,10 +15,9 @@ use hyperverge_control_store::{StoreError, Tx, states};
 use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// How much later than others a region may deliver its results, ms.
-const BEHIND_MS: i64 = 60_000;
+const BEHIND_MS: TimeDelta = TimeDelta::from_mins(1);
 /// How long one round compares.
 const COMPARING: Duration = Duration::from_millis(500);
 
@@ -24,7 +25,7 @@ const COMPARING: Duration = Duration::from_millis(500);
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -70,11 +71,11 @@ pub(super) async fn round(
 }
 
 struct Monitor<'a> {
-    organisation_id: Uuid,
-    id: Uuid,
+    organisation_id: OrganisationId,
+    id: MonitorId,
     revision: i64,
     spec: &'a MonitorSpec,
-    now: i64,
+    now: Timestamp,
 }
 
 impl Monitor<'_> {
@@ -84,8 +85,8 @@ impl Monitor<'_> {
         &self,
         tx: &mut Tx,
         before: Option<&Difference>,
-    ) -> Result<(Option<Difference>, i64), StoreError> {
-        let interval = i64::try_from(self.spec.interval.0.as_millis()).unwrap_or(i64::MAX);
+    ) -> Result<(Option<Difference>, TimeDelta), StoreError> {
+        let interval = TimeDelta::from_std(self.spec.interval.0);
         let (mut found, mut wait) = (None, interval);
         let series = series::of_monitor(tx, self.organisation_id, self.id, None).await?;
         for aspect in self.spec.agree.iter().copied().filter(|_| self.spec.enabled) {
@@ -97,7 +98,10 @@ impl Monitor<'_> {
             };
             let mut readings = self.readings(tx, &series, compared(1)).await?;
             let all = readings.iter().flat_map(|region| &region.readings);
-            let step = step(self.spec, all.map(|reading| reading.cached_ms).max().unwrap_or(0));
+            let step = step(
+                self.spec,
+                all.map(|reading| reading.cached_ms).max().unwrap_or(TimeDelta::ZERO),
+            );
             if aspect == Aspect::Answers && step > 1 {
                 readings = self.readings(tx, &series, compared(step)).await?;
                 wait = interval.saturating_mul(step);

@@ -3,10 +3,12 @@
 use super::guarded;
 use crate::limits::EVIDENCE_AGENTS;
 use hyperverge_control_core::correlation::Scope;
+use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_core::incident::fleet::{self, is_absence};
 use hyperverge_control_core::incident::{Condition, Open};
 use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, SilentRegion, plan};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, AgentState};
@@ -17,15 +19,14 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::{info, warn};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Runs one round for an organisation.
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     settings: Settings,
-    listening_since: i64,
+    listening_since: Timestamp,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let known = Known::read(&mut tx, organisation_id, listening_since).await?;
@@ -68,8 +69,8 @@ struct Known {
 impl Known {
     async fn read(
         tx: &mut Tx,
-        organisation_id: Uuid,
-        listening_since: i64,
+        organisation_id: OrganisationId,
+        listening_since: Timestamp,
     ) -> Result<Self, StoreError> {
         let mut agents = Vec::new();
         for (state, barred) in [(AgentState::Enrolled, false), (AgentState::Quarantined, true)] {
@@ -100,7 +101,7 @@ impl Known {
         Ok(Self { input, otherwise })
     }
 
-    fn plan(&self, settings: Settings, now: i64) -> Plan {
+    fn plan(&self, settings: Settings, now: Timestamp) -> Plan {
         let mut plan = plan(&self.input, settings, now);
         plan.silent.retain(|region| !self.otherwise.contains(&region.region_id.to_string()));
         plan.stay_offline.retain(|(agent, _)| !self.otherwise.contains(agent));
@@ -111,11 +112,11 @@ impl Known {
 
 /// What a decision depends on.
 struct Decided {
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     input: Input,
     settings: Settings,
     fleet: Fleet,
-    now: i64,
+    now: Timestamp,
 }
 
 /// Carries the plan out. Returns the regions whose incident it opened.
@@ -123,7 +124,7 @@ async fn write<'p>(
     tx: &mut Tx,
     decided: &Decided,
     plan: &'p Plan,
-    group_wait_ms: i64,
+    group_wait_ms: TimeDelta,
 ) -> Result<Vec<&'p SilentRegion>, StoreError> {
     let Decided { organisation_id, now, .. } = *decided;
     for (agent, _) in &plan.lost {
@@ -161,14 +162,14 @@ async fn write<'p>(
 }
 
 impl Decided {
-    fn subject(&self, region_id: Uuid) -> Subject {
+    fn subject(&self, region_id: RegionId) -> Subject {
         let region = self.fleet.regions.iter().find(|region| region.id == region_id);
         let name = region.map_or_else(|| region_id.to_string(), |region| region.name.clone());
         Subject { kind: SubjectKind::Region, id: region_id.to_string(), name }
     }
 
     /// The part of the input that concerns the region, with the decision.
-    fn evidence(&self, region_id: Uuid, word: &str, then: &Value) -> Value {
+    fn evidence(&self, region_id: RegionId, word: &str, then: &Value) -> Value {
         let (input, left_out) = self.input.about(region_id, EVIDENCE_AGENTS);
         let settings = self.settings;
         json!({ "liveness": input, "settings": settings, "left_out": left_out, word: then })
@@ -194,7 +195,7 @@ impl Decided {
         &self,
         tx: &mut Tx,
         region: &SilentRegion,
-        group_wait_ms: i64,
+        group_wait_ms: TimeDelta,
     ) -> Result<bool, StoreError> {
         let subject = self.subject(region.region_id);
         let offline = fleet::region_offline(&subject.name, region, group_wait_ms, self.now);
@@ -202,7 +203,7 @@ impl Decided {
         self.follow(tx, &subject, |open| open.is_none().then_some(offline), evidence).await
     }
 
-    async fn stay_silent(&self, tx: &mut Tx, region_id: Uuid) -> Result<bool, StoreError> {
+    async fn stay_silent(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
         let subject = self.subject(region_id);
         let offline =
             |open: Option<&Open>| Some(fleet::region_long_offline(&subject.name, open?, self.now));
@@ -220,7 +221,7 @@ impl Decided {
         &self,
         tx: &mut Tx,
         agent: &str,
-        last_heard_at: Option<i64>,
+        last_heard_at: Option<Timestamp>,
     ) -> Result<bool, StoreError> {
         let Some(known) = agents::find(tx, agent).await? else { return Ok(false) };
         let (name, now) = (known.host_name, self.now);
@@ -243,7 +244,7 @@ impl Decided {
         self.follow(tx, &subject, |_| Some(back), json!({ "online": agent })).await
     }
 
-    async fn resolve(&self, tx: &mut Tx, region_id: Uuid) -> Result<bool, StoreError> {
+    async fn resolve(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
         let subject = self.subject(region_id);
         let region = (region_id, subject.name.as_str());
         let back =

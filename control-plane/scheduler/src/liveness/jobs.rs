@@ -2,18 +2,18 @@
 
 use super::guarded;
 use crate::limits::JOBS_JUDGED;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::evaluation::evaluate_jobs;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, heartbeats, states};
-use uuid::Uuid;
 
 /// Runs one round for an organisation. Jobs need no wait after a start, because their evaluation
 /// allows for our absences.
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;

@@ -21,11 +21,12 @@ mod stale;
 use crate::table::LIVENESS;
 use crate::task::{Outcome, Process, Worker};
 use async_trait::async_trait;
+use hyperverge_control_core::ids::{OrganisationId, ProcessId};
 use hyperverge_control_core::liveness::{Settings, listening_since};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, organisations, presence};
-use uuid::Uuid;
 
 pub use stale::Cursor;
 
@@ -37,7 +38,11 @@ impl Worker for Cursor {
 }
 
 /// Runs one round for every organisation, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: Uuid, cursor: &mut Cursor) -> Result<(), StoreError> {
+pub async fn round(
+    shared: &Shared,
+    holder: ProcessId,
+    cursor: &mut Cursor,
+) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = LIVENESS.lease(&mut tx, holder).await?;
     let everyone = organisations::ids(&mut tx).await?;
@@ -53,7 +58,7 @@ pub async fn round(shared: &Shared, holder: Uuid, cursor: &mut Cursor) -> Result
 pub async fn everywhere(
     shared: &Shared,
     mut lease: Lease,
-    everyone: Vec<Uuid>,
+    everyone: Vec<OrganisationId>,
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
     let settings = settings(shared);
@@ -90,8 +95,8 @@ async fn renewed(shared: &Shared, lease: &Lease) -> Result<Option<Lease>, StoreE
 }
 
 fn settings(shared: &Shared) -> Settings {
-    let grace = shared.settings().liveness.grace.as_millis();
-    Settings { grace_ms: i64::try_from(grace).unwrap_or(i64::MAX), ..Settings::default() }
+    let grace = shared.settings().liveness.grace.0;
+    Settings { grace_ms: TimeDelta::from_std(grace), ..Settings::default() }
 }
 
 /// Begins a transaction and checks the lease in it. Returns `None` if the lease is lost.

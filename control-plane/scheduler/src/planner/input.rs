@@ -3,20 +3,21 @@
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::assignment::{Agent, Current, Ended, Input, Monitor};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, Assignment, Fleet, PlannedMonitor};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::error;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// Reads the monitors with these ids and their assignments.
 pub(super) async fn read(
     tx: &mut Tx,
     keys: &Keys,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     fleet: &Fleet,
-    ids: &[Uuid],
-    now: i64,
+    ids: &[MonitorId],
+    now: Timestamp,
 ) -> Result<Input, StoreError> {
     let monitors = assignments::planned(tx, organisation_id, ids.to_vec()).await?;
     let current = assignments::current_of(tx, organisation_id, ids.to_vec()).await?;
@@ -34,13 +35,13 @@ pub(super) async fn read(
     })
 }
 
-pub(super) fn agents(fleet: &Fleet, now: i64) -> Vec<Agent> {
+pub(super) fn agents(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
     fleet.agents.iter().map(|agent| agent.at(now)).collect()
 }
 
 /// Returns `None` if the specification cannot be read: its secrets need another key, or a newer
 /// version wrote it. Such a monitor is assigned to nobody, and the others are planned.
-fn monitor(keys: &Keys, organisation_id: Uuid, row: &PlannedMonitor) -> Option<Monitor> {
+fn monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -> Option<Monitor> {
     let spec = row.whole_spec(keys, organisation_id).inspect_err(|error| {
         let error = telemetry::chain(error);
         error!(monitor = %row.id, error, "the stored secrets cannot be read");

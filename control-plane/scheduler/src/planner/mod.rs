@@ -21,6 +21,8 @@ use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
 use hyperverge_control_core::assignment::{Agent, Region};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, ProcessId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::assignments::{self, Fleet};
 use hyperverge_control_store::leases::Lease;
@@ -29,14 +31,13 @@ use pace::Pace;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use step::Site;
-use uuid::Uuid;
 
 /// All monitors are planned this often,
-const EVERYTHING_MS: i64 = 60_000;
+const EVERYTHING_MS: TimeDelta = TimeDelta::from_mins(1);
 /// or less often if there are many: after this long for each monitor.
-const EACH_MONITOR_MS: i64 = 30;
+const EACH_MONITOR_MS: TimeDelta = TimeDelta::from_millis(30);
 /// An unchanged set is signed again at this age.
-const RENEW_AFTER_MS: i64 = 3_600_000;
+const RENEW_AFTER_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// While it plans all monitors, it renews its lease this often.
 const RENEW_LEASE_AFTER: Duration = Duration::from_secs(5);
@@ -53,9 +54,9 @@ pub enum PlannerError {
 /// What a planner remembers between rounds.
 #[derive(Debug)]
 pub struct Planner {
-    holder: Uuid,
+    holder: ProcessId,
     /// The state in which all monitors of each organisation were last planned.
-    planned: BTreeMap<Uuid, Planned>,
+    planned: BTreeMap<OrganisationId, Planned>,
 }
 
 /// The fleet at one time, under one holder of the lease.
@@ -65,7 +66,7 @@ struct Planned {
     regions: Vec<Region>,
     /// `complete_through` is cleared, because it changes all the time.
     agents: Vec<Agent>,
-    at: i64,
+    at: Timestamp,
     monitors: i64,
 }
 
@@ -89,13 +90,13 @@ impl Worker for (Planner, Pace) {
 }
 
 /// Plans all monitors of every organisation once, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), PlannerError> {
+pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), PlannerError> {
     Planner::new(holder).round(shared).await.map(drop)
 }
 
 impl Planner {
     /// Creates a planner that holds its leases as `holder`.
-    pub fn new(holder: Uuid) -> Self {
+    pub fn new(holder: ProcessId) -> Self {
         Self { holder, planned: BTreeMap::new() }
     }
 
@@ -134,7 +135,7 @@ impl Planner {
         &mut self,
         shared: &Shared,
         lease: &Lease,
-        organisation_id: Uuid,
+        organisation_id: OrganisationId,
     ) -> Result<usize, PlannerError> {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
@@ -147,7 +148,7 @@ impl Planner {
         let site = Site { shared, lease, organisation_id, fleet: &fleet };
         let mut signed = 0;
         for some in changed.chunks(PLANNED_MONITORS) {
-            let ids: Vec<Uuid> = some.iter().map(|one| one.monitor_id).collect();
+            let ids: Vec<MonitorId> = some.iter().map(|one| one.monitor_id).collect();
             let Some(sets) = site.plan(&ids, some, counts).await? else { return Ok(signed) };
             signed += sets;
         }
@@ -182,7 +183,7 @@ impl Planner {
 
 /// Plans all monitors, some at a time.
 async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
-    let (mut after, mut signed) = (Uuid::nil(), 0);
+    let (mut after, mut signed) = (MonitorId::nil(), 0);
     let count = usize::try_from(count).unwrap_or(usize::MAX);
     let mut renewed = clock::monotonic();
     loop {
@@ -205,7 +206,7 @@ async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, Planne
 }
 
 impl Planned {
-    fn of(lease: &Lease, fleet: &Fleet, at: i64) -> Self {
+    fn of(lease: &Lease, fleet: &Fleet, at: Timestamp) -> Self {
         let mut agents = input::agents(fleet, at);
         agents.iter_mut().for_each(|agent| agent.complete_through = None);
         Self { fence: lease.fence, regions: fleet.regions.clone(), agents, at, monitors: 0 }

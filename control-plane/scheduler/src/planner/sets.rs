@@ -5,6 +5,8 @@ use bytes::Bytes;
 use hyperverge_control_base::keys::{KeyKind, Keys};
 use hyperverge_control_core::assignment::Region;
 use hyperverge_control_core::assignment::parts::{Layout, cut, new_part_bytes};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, AssignedMonitor, FleetAgent, SetHead};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::envelope::{self, Purpose};
@@ -16,7 +18,6 @@ use prost::Message;
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use uuid::Uuid;
 
 /// How long an agent may work from a set.
 const LIFETIME_MS: u64 = 24 * 3_600_000;
@@ -41,9 +42,9 @@ pub enum SetError {
 /// What is needed to build the sets of an organisation's agents.
 pub(super) struct Signer<'a> {
     pub(super) keys: &'a Keys,
-    pub(super) organisation_id: Uuid,
+    pub(super) organisation_id: OrganisationId,
     pub(super) regions: &'a [Region],
-    pub(super) now: i64,
+    pub(super) now: Timestamp,
 }
 
 type Hash = [u8; 32];
@@ -63,7 +64,7 @@ impl Signer<'_> {
         &self,
         tx: &mut Tx,
         agent: &FleetAgent,
-        touched: &BTreeSet<Uuid>,
+        touched: &BTreeSet<MonitorId>,
     ) -> Result<bool, SetError> {
         let last = assignments::set_head(tx, self.organisation_id, &agent.id).await?;
         let version = last.as_ref().map_or(0, |head| head.version);
@@ -94,7 +95,7 @@ impl Signer<'_> {
         tx: &mut Tx,
         agent: &FleetAgent,
         mut parts: Parts,
-        touched: &BTreeSet<Uuid>,
+        touched: &BTreeSet<MonitorId>,
     ) -> Result<Parts, SetError> {
         let numbers: BTreeSet<usize> =
             touched.iter().map(|monitor_id| parts.layout.part_of(*monitor_id)).collect();
@@ -109,9 +110,9 @@ impl Signer<'_> {
     /// Builds all parts again.
     async fn make(&self, tx: &mut Tx, agent: &FleetAgent) -> Result<Parts, SetError> {
         let mut parts = Parts::default();
-        let assigned = self.assigned(tx, agent, Uuid::nil()..Uuid::max()).await?;
+        let assigned = self.assigned(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
         if !assigned.is_empty() {
-            let first = parts.layout.push(Uuid::nil());
+            let first = parts.layout.push(MonitorId::nil());
             let limit = new_part_bytes(assigned.iter().map(size).sum());
             parts.put(first, assigned, limit);
         }
@@ -122,8 +123,8 @@ impl Signer<'_> {
         &self,
         tx: &mut Tx,
         agent: &FleetAgent,
-        ids: Range<Uuid>,
-    ) -> Result<Vec<(Uuid, wire::Assignment)>, StoreError> {
+        ids: Range<MonitorId>,
+    ) -> Result<Vec<(MonitorId, wire::Assignment)>, StoreError> {
         let (keys, organisation_id) = (self.keys, self.organisation_id);
         let asked = assignments::asked_of(tx, keys, organisation_id, &agent.id, ids).await?;
         Ok(asked.into_iter().filter_map(assignment).collect())
@@ -136,7 +137,7 @@ impl Signer<'_> {
             .map_err(|source| SetError::AgentId { agent: agent.id.clone(), source })?;
         let region = self.regions.iter().find(|region| region.id == agent.region_id);
         // Versions rise even if a restored backup lacks the last one.
-        let version = self.now.max(last + 1);
+        let version = self.now.as_millis().max(last + 1);
         let key = self.keys.assignment(&agent.trusted_keys).ok_or(SetError::NoKey)?;
         let mut keys = self.keys.public(KeyKind::Assignment);
         // Another process may have put the next key into use a moment ago.
@@ -145,7 +146,7 @@ impl Signer<'_> {
             assignment_keys: keys.iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect(),
             agent_id: Bytes::copy_from_slice(id.as_bytes()),
             version: version.unsigned_abs(),
-            issued_ms: self.now,
+            issued_ms: self.now.as_millis(),
             lifetime_ms: LIFETIME_MS,
             region: region.map(|region| region.name.clone()).unwrap_or_default(),
             part_hashes: parts.hashes.iter().map(|hash| Bytes::copy_from_slice(hash)).collect(),
@@ -165,7 +166,8 @@ impl Parts {
     /// The parts of a stored set; `None` if they must be built again.
     fn stored(head: SetHead) -> Option<Self> {
         // `issued_at` is 0 if the set must be built again.
-        let layout = Layout::of(head.first_monitors.filter(|_| head.issued_at > 0)?)?;
+        let layout =
+            Layout::of(head.first_monitors.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
         let envelope = wire::Envelope::decode(head.envelope.as_slice()).ok()?;
         let set = wire::AssignmentSet::decode(envelope.payload).ok()?;
         let hashes: Vec<Hash> =
@@ -175,12 +177,12 @@ impl Parts {
     }
 
     /// Puts assignments into `part`. What would make it larger than `limit` goes into new parts.
-    fn put(&mut self, part: usize, assigned: Vec<(Uuid, wire::Assignment)>, limit: usize) {
+    fn put(&mut self, part: usize, assigned: Vec<(MonitorId, wire::Assignment)>, limit: usize) {
         let sizes: Vec<usize> = assigned.iter().map(size).collect();
         let mut assigned = assigned.into_iter();
         for (piece, range) in cut(&sizes, limit).into_iter().enumerate() {
             let piece_of: Vec<_> = assigned.by_ref().take(range.len()).collect();
-            let first = piece_of.first().map_or(Uuid::nil(), |(monitor_id, _)| *monitor_id);
+            let first = piece_of.first().map_or(MonitorId::nil(), |(monitor_id, _)| *monitor_id);
             let part = if piece == 0 { part } else { self.layout.push(first) };
             let assignments = piece_of.into_iter().map(|(_, assignment)| assignment).collect();
             let payload = wire::AssignmentPart { assignments }.encode_to_vec();
@@ -196,22 +198,22 @@ impl Parts {
 }
 
 /// The bytes that an assignment adds to its part. The field's tag and length take up to six.
-fn size((_, assignment): &(Uuid, wire::Assignment)) -> usize {
+fn size((_, assignment): &(MonitorId, wire::Assignment)) -> usize {
     assignment.encoded_len() + 6
 }
 
 /// `None` if the secrets cannot be read. The planner logs that, and assigns the monitor to nobody.
-fn assignment(asked: AssignedMonitor) -> Option<(Uuid, wire::Assignment)> {
+fn assignment(asked: AssignedMonitor) -> Option<(MonitorId, wire::Assignment)> {
     let spec = asked.spec.ok()?;
     let assignment = wire::Assignment {
         monitor_id: Bytes::copy_from_slice(asked.monitor_id.as_bytes()),
         revision: asked.revision.unsigned_abs(),
         traceparent: sends_traceparent(&spec),
         spec_json: for_agents(spec).into(),
-        anchor_ms: asked.anchor_ms,
-        interval_ms: asked.interval_ms.unsigned_abs(),
+        anchor_ms: asked.anchor_ms.as_millis(),
+        interval_ms: asked.interval_ms.as_millis().unsigned_abs(),
         first_slot: asked.first_slot,
-        first_due_ms: asked.first_due_ms,
+        first_due_ms: asked.first_due_ms.map(Timestamp::as_millis),
     };
     Some((asked.monitor_id, assignment))
 }

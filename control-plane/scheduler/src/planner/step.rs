@@ -4,6 +4,8 @@ use super::sets::Signer;
 use super::{PlannerError, input};
 use crate::table::PLANNER;
 use hyperverge_control_core::assignment::{Input, Plan, monitors_without_votes, plan};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::assignments::{self, Fleet, Unplanned};
@@ -11,13 +13,12 @@ use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx, states};
 use hyperverge_logging::info;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// The organisation that is being planned.
 pub(super) struct Site<'a> {
     pub(super) shared: &'a Shared,
     pub(super) lease: &'a Lease,
-    pub(super) organisation_id: Uuid,
+    pub(super) organisation_id: OrganisationId,
     pub(super) fleet: &'a Fleet,
 }
 
@@ -30,7 +31,7 @@ impl Site<'_> {
     /// nothing has to change, this only reads.
     pub(super) async fn plan(
         &self,
-        ids: &[Uuid],
+        ids: &[MonitorId],
         changed: &[Unplanned],
         (together, monitor_count): (usize, usize),
     ) -> Result<Option<usize>, PlannerError> {
@@ -103,8 +104,8 @@ impl Site<'_> {
     async fn sign(
         &self,
         tx: &mut Tx,
-        touched: &BTreeMap<&str, BTreeSet<Uuid>>,
-        now: i64,
+        touched: &BTreeMap<&str, BTreeSet<MonitorId>>,
+        now: Timestamp,
     ) -> Result<usize, PlannerError> {
         let signer = Signer {
             keys: &self.shared.keys,
@@ -140,10 +141,10 @@ impl Site<'_> {
 }
 
 /// The monitors whose assignments change, by agent.
-fn touched(plan: &Plan) -> BTreeMap<&str, BTreeSet<Uuid>> {
+fn touched(plan: &Plan) -> BTreeMap<&str, BTreeSet<MonitorId>> {
     let ends = plan.ends.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
     let assigns = plan.assigns.iter().map(|assign| (assign.agent_id.as_str(), assign.monitor_id));
-    let mut touched: BTreeMap<&str, BTreeSet<Uuid>> = BTreeMap::new();
+    let mut touched: BTreeMap<&str, BTreeSet<MonitorId>> = BTreeMap::new();
     for (agent, monitor_id) in ends.chain(assigns) {
         touched.entry(agent).or_default().insert(monitor_id);
     }
@@ -152,9 +153,9 @@ fn touched(plan: &Plan) -> BTreeMap<&str, BTreeSet<Uuid>> {
 
 async fn write(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     plan: &Plan,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let ends: Vec<_> =
         plan.ends.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
@@ -180,14 +181,18 @@ async fn write(
 }
 
 /// Discards what a distrusted agent saw, so that its successor starts without it.
-async fn doubt(tx: &mut Tx, organisation_id: Uuid, plan: &Plan) -> Result<(), StoreError> {
+async fn doubt(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    plan: &Plan,
+) -> Result<(), StoreError> {
     let doubted = plan.ends.iter().filter(|end| end.doubted);
     let places: BTreeSet<_> = doubted.map(|end| (end.monitor_id, end.region_id)).collect();
     if places.is_empty() {
         return Ok(());
     }
-    let monitors: BTreeSet<Uuid> = places.iter().map(|(monitor_id, _)| *monitor_id).collect();
-    let monitors: Vec<Uuid> = monitors.into_iter().collect();
+    let monitors: BTreeSet<MonitorId> = places.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let monitors: Vec<MonitorId> = monitors.into_iter().collect();
     states::lock(tx, organisation_id, monitors.clone()).await?;
     for (monitor_id, region_id, row) in states::rows(tx, organisation_id, monitors).await? {
         if places.contains(&(monitor_id, region_id)) {
@@ -202,10 +207,10 @@ async fn doubt(tx: &mut Tx, organisation_id: Uuid, plan: &Plan) -> Result<(), St
 /// not find them, because nothing else is stored about them.
 async fn silence(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitors: BTreeSet<Uuid>,
-    group_wait_ms: i64,
-    now: i64,
+    organisation_id: OrganisationId,
+    monitors: BTreeSet<MonitorId>,
+    group_wait_ms: TimeDelta,
+    now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let up = states::up_of(tx, organisation_id, monitors.into_iter().collect()).await?;
     if up.is_empty() {

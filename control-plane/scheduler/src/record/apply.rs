@@ -3,6 +3,7 @@
 use super::compute::{Computed, Step};
 use super::repair::Repairer;
 use hyperverge_control_core::record::Mark;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::record::{self, Claimed};
 use hyperverge_control_store::{StoreError, Tx, incidents, states};
@@ -12,7 +13,7 @@ pub(super) async fn apply(
     tx: &mut Tx,
     steps: &[(Claimed, Step)],
     is_upgrade: bool,
-    group_wait_ms: i64,
+    group_wait_ms: TimeDelta,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
     let Some((Claimed { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
@@ -45,7 +46,7 @@ pub(super) async fn apply(
             Repairer { claimed, computed, stored, group_wait_ms, now, summary }
                 .repair_ended(tx, known)
                 .await?;
-            complete.push((claimed.monitor_id, i64::MAX));
+            complete.push((claimed.monitor_id, Timestamp::MAX));
         }
         if !valid.contains(&claimed.monitor_id) {
             continue;
@@ -66,7 +67,7 @@ pub(super) async fn apply(
         };
         match step {
             _ if is_upgrade => {}
-            _ if remainder.is_none() => complete.push((claimed.monitor_id, i64::MAX)),
+            _ if remainder.is_none() => complete.push((claimed.monitor_id, Timestamp::MAX)),
             Step::Computed(it) if mark.is_covered_by(&it.window) => {
                 complete.push((claimed.monitor_id, it.window.range.end));
             }

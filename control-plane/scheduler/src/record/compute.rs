@@ -2,19 +2,20 @@
 
 use super::parts::{Part, choose};
 use hyperverge_control_core::history::{History, Revision};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{
     Cause, Outage, Record, RegionFailure, Rewrite, Window, may_have_rate, record, rewrite,
 };
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, Claimed};
 use hyperverge_control_store::{StoreError, Tx, states, uptime};
 use std::ops::Range;
-use uuid::Uuid;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// How long a mark waits at most while failures are scattered, ms. The next checks may show that
 /// the outages among them belong to a rate, and need no incidents of their own.
-const DOUBT_WAIT_MS: i64 = 600_000;
+const DOUBT_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
 
 /// What became of a mark.
 #[derive(Debug)]
@@ -33,7 +34,7 @@ pub(super) enum Step {
 pub(super) struct Computed {
     pub(super) window: Window,
     /// The time that `rewrite` is about. For a failure rate, it begins before the window.
-    pub(super) written: Range<i64>,
+    pub(super) written: Range<Timestamp>,
     pub(super) rewrite: Rewrite,
     pub(super) outages: Vec<Outage>,
     pub(super) failures: Vec<RegionFailure>,
@@ -43,7 +44,7 @@ pub(super) struct Computed {
 /// Computes the first of these marks, at least one. They belong to one organisation.
 pub(super) async fn steps(
     shared: &Shared,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     claimed: &[Claimed],
 ) -> Result<Vec<(Claimed, Step)>, StoreError> {
     let mut tx = shared.store.read().await?;
@@ -54,7 +55,7 @@ pub(super) async fn steps(
         .await?
         .into_iter()
         .partition(|part| may_have_rate(&part.history, &part.stored, part.claimed.mark.cause));
-    let ids: Vec<Uuid> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
+    let ids: Vec<MonitorId> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
     let recent = states::recent(&mut tx, organisation_id, &ids).await?;
     scattered.retain_mut(|part| {
         let Claimed { monitor_id, mark, .. } = part.claimed;
@@ -77,7 +78,7 @@ pub(super) async fn steps(
 fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Part) -> Step {
     let Some(newest) = history.revisions.last().cloned() else { return Step::Empty };
     let mut window = narrow.unwrap_or_else(|| written.clone());
-    window.range.end = written.range.end.max(window.range.start + 1);
+    window.range.end = written.range.end.max(window.range.start + TimeDelta::MILLISECOND);
     let Record { changes, mut outages, failures } = record(history, &stored, &written);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
     let rewrite = rewrite(&stored, &changes, &written.range);
@@ -89,10 +90,11 @@ fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Pa
 /// Adds the checks and the stored verdicts that each part depends on.
 async fn read(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     mut parts: Vec<Part>,
 ) -> Result<Vec<Part>, StoreError> {
-    let needed = |it: &Window| it.read.start..it.read.end.max(it.range.end) + 1;
+    let needed =
+        |it: &Window| it.read.start..it.read.end.max(it.range.end) + TimeDelta::MILLISECOND;
     let all = parts.iter().map(|part| needed(&part.window));
     let Some(all) = all.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(parts);

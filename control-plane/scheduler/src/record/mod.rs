@@ -14,22 +14,22 @@ use crate::table::RECORD;
 use crate::task::Backlog;
 use compute::Step;
 use hyperverge_control_base::{clock, telemetry};
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, Claimed};
 use hyperverge_control_store::{StoreError, leases};
 use hyperverge_logging::error;
-use uuid::Uuid;
 
 /// Monitors that share their statements.
 const AT_ONCE: usize = 50;
 
 /// Runs one round, if this process holds the lease. Returns whether it had work.
-pub async fn round(shared: &Shared, holder: Uuid) -> Result<bool, StoreError> {
+pub async fn round(shared: &Shared, holder: ProcessId) -> Result<bool, StoreError> {
     Ok(work(shared, holder).await? != Backlog::Empty)
 }
 
-pub(crate) async fn work(shared: &Shared, holder: Uuid) -> Result<Backlog, StoreError> {
+pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let is_upgrade = !record::any_due(&mut tx, false, now).await?;

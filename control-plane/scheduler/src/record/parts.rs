@@ -2,24 +2,25 @@
 
 use super::compute::Step;
 use hyperverge_control_core::history::History;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::record::{Cause, Window};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::VerdictChange;
 use hyperverge_control_store::record::{self, Claimed, WaitingEnd};
 use hyperverge_control_store::{StoreError, Tx, history};
 use hyperverge_protocol::monitor::Kind;
-use uuid::Uuid;
 
 /// No further part is added to those that have about this many checks in a region.
 const CHECKS_AT_ONCE: u64 = 2_000;
 /// The end of an incident waits this long for an agent that was lost, ms. It may only be cut off.
-const RETURN_MS: i64 = 45_000;
+const RETURN_MS: TimeDelta = TimeDelta::from_secs(45);
 
 /// A part of a record, and what is read for it.
 pub(super) struct Part {
     pub(super) claimed: Claimed,
     pub(super) is_preview: bool,
     /// All inputs from this time on are stored.
-    pub(super) kept_from: i64,
+    pub(super) kept_from: Timestamp,
     pub(super) window: Window,
     /// The window before it was widened for a failure rate.
     pub(super) narrow: Option<Window>,
@@ -30,13 +31,14 @@ pub(super) struct Part {
 /// Divides the first of these marks into those with nothing to compute, and the parts of the others.
 pub(super) async fn choose(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     claimed: &[Claimed],
-    kept_from: i64,
-    now: i64,
+    kept_from: Timestamp,
+    now: Timestamp,
 ) -> Result<(Vec<(Claimed, Step)>, Vec<Part>), StoreError> {
     let spans: Vec<_> = claimed.iter().map(|one| one.span(one.mark.from..now)).collect();
-    let mut reported = record::complete_through(tx, organisation_id, &spans, i64::MAX).await?;
+    let mut reported =
+        record::complete_through(tx, organisation_id, &spans, Timestamp::MAX).await?;
     let ends = record::waiting_ends(tx, organisation_id, claimed, now).await?;
     if !ends.is_empty() {
         let patient =
@@ -77,7 +79,8 @@ pub(super) async fn choose(
             steps.push((claimed, if is_early { Step::Waits } else { Step::Empty }));
             continue;
         };
-        checks += window.read.end.abs_diff(window.read.start) / interval.max(1);
+        checks +=
+            window.read.end.as_millis().abs_diff(window.read.start.as_millis()) / interval.max(1);
         let (history, stored) = (History { revisions, ..History::default() }, Vec::new());
         parts.push(Part { claimed, is_preview, kept_from, window, narrow: None, history, stored });
         if checks >= CHECKS_AT_ONCE {

@@ -2,6 +2,7 @@
 
 use super::compute::Computed;
 use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{
     Change, CorrectedSpan, Delay, Ending, FoundOutage, Incident, Track, corrected, ended_late,
     found_late, opened_late,
@@ -11,6 +12,7 @@ use hyperverge_control_core::record::{
 };
 use hyperverge_control_core::recovery::End;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::record::{self, Claimed};
@@ -18,15 +20,14 @@ use hyperverge_control_store::{StoreError, Tx, presence};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 pub(super) struct Repairer<'a> {
     pub(super) claimed: &'a Claimed,
     pub(super) computed: &'a Computed,
     /// The known incidents, as they were before the repairs.
-    pub(super) stored: &'a BTreeMap<Uuid, Incident>,
-    pub(super) group_wait_ms: i64,
-    pub(super) now: i64,
+    pub(super) stored: &'a BTreeMap<IncidentId, Incident>,
+    pub(super) group_wait_ms: TimeDelta,
+    pub(super) now: Timestamp,
     pub(super) summary: &'a mut EvaluationSummary,
 }
 
@@ -77,8 +78,8 @@ impl<'a> Repairer<'a> {
     async fn correct(
         &self,
         tx: &mut Tx,
-        id: Uuid,
-        (started_at, recovered_at): (Option<i64>, Option<i64>),
+        id: IncidentId,
+        (started_at, recovered_at): (Option<Timestamp>, Option<Timestamp>),
     ) -> Result<(), StoreError> {
         let Claimed { organisation_id, mark, .. } = *self.claimed;
         let Some(incident) = self.stored.get(&id) else { return Ok(()) };
@@ -126,7 +127,7 @@ impl<'a> Repairer<'a> {
     async fn split(
         &mut self,
         tx: &mut Tx,
-        (at, end): (i64, End),
+        (at, end): (Timestamp, End),
         next: &Outage,
     ) -> Result<(), StoreError> {
         let Claimed { organisation_id, monitor_id, .. } = *self.claimed;
@@ -148,8 +149,8 @@ impl<'a> Repairer<'a> {
         tx: &mut Tx,
         (track, incident): (Track, Option<Incident>),
         (change, evidence): (Change, Value),
-        recovered_at: Option<i64>,
-    ) -> Result<Uuid, StoreError> {
+        recovered_at: Option<Timestamp>,
+    ) -> Result<IncidentId, StoreError> {
         let (id, name) =
             (self.claimed.monitor_id.to_string(), self.computed.newest.spec.name.clone());
         self.summary.note(&name, &change);
@@ -159,7 +160,11 @@ impl<'a> Repairer<'a> {
     }
 
     /// Why the results of `span` came late, if they did.
-    async fn delay(&self, tx: &mut Tx, span: &Range<i64>) -> Result<Option<Delay>, StoreError> {
+    async fn delay(
+        &self,
+        tx: &mut Tx,
+        span: &Range<Timestamp>,
+    ) -> Result<Option<Delay>, StoreError> {
         if self.claimed.mark.cause != Cause::Late {
             return Ok(None);
         }

@@ -2,15 +2,15 @@
 
 use crate::limits::TRACE_QUEUE_MS;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::trace::{KnownTrace, is_by_tcp, is_needed, serves};
 use hyperverge_control_store::traces::{self, Trace, TraceSource};
 use hyperverge_control_store::{Store, StoreError, Tx, monitors};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// A trace that an incident lacks.
 struct Need {
-    incident_id: Uuid,
+    incident_id: IncidentId,
     /// How many its region has.
     number: i64,
     source: TraceSource,
@@ -19,8 +19,8 @@ struct Need {
 /// Stores what the incidents of these monitors lack. Those of one address share a trace.
 pub(super) async fn ask(
     store: &Store,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
     let needs = needs(&mut store.read().await?, organisation_id, monitor_ids).await?;
     if needs.is_empty() {
@@ -50,12 +50,12 @@ pub(super) async fn ask(
 /// Regions that cannot connect come first, because an agent makes few traces at once.
 async fn needs(
     tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Need>, StoreError> {
     let now = tx.now().await?;
     let specs = monitors::newest_specs(tx, organisation_id, monitor_ids).await?;
-    let ids: Vec<Uuid> = specs.iter().filter(|it| is_by_tcp(it.1)).map(|it| *it.0).collect();
+    let ids: Vec<MonitorId> = specs.iter().filter(|it| is_by_tcp(it.1)).map(|it| *it.0).collect();
     let incidents = traces::open_incidents(tx, organisation_id, &ids).await?;
     let sources = traces::sources(tx, organisation_id, ids).await?;
     let incident_ids = incidents.keys().copied().collect();

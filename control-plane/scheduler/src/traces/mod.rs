@@ -9,6 +9,7 @@ use crate::limits::{TRACE_FAILING, TRACE_MONITORS, TRACE_ORDER_MS, TRACE_REVIEW_
 use crate::task::{Outcome, Process, Worker};
 use async_trait::async_trait;
 use bytes::Bytes;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::traces::{self, FailingMonitor};
 use hyperverge_protocol::envelope::{self, Purpose};
@@ -18,7 +19,7 @@ use prost::Message;
 use std::collections::BTreeMap;
 
 /// When each failure was last examined. It only saves work during a long outage.
-pub type Examined = BTreeMap<FailingMonitor, i64>;
+pub type Examined = BTreeMap<FailingMonitor, Timestamp>;
 
 /// The task, with the monitors that it has examined.
 #[derive(Debug, Default)]
@@ -66,7 +67,7 @@ async fn sign(shared: &Shared) -> Result<(), ConfirmationError> {
             agent_id: Bytes::copy_from_slice(order.agent_id.parse::<Fingerprint>()?.as_bytes()),
             trace_id: Bytes::copy_from_slice(order.id.as_bytes()),
             address: order.address.clone(),
-            expires_ms,
+            expires_ms: expires_ms.as_millis(),
         };
         let key = &signers[&order.agent_id];
         let sealed = envelope::seal(Purpose::TraceOrder, wire.encode_to_vec().into(), key);

@@ -1,5 +1,7 @@
 //! What the newest stored results say that incidents have in common.
 
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{Micros, TimeDelta};
 use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_protocol::wire;
@@ -7,10 +9,9 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
 use serde_json::json;
-use uuid::Uuid;
 
 /// Each region's newest result of this monitor reached `address`, which served `leaf`.
-async fn reached(scene: &Scene, monitor: Uuid, address: &str, leaf: Option<u8>) {
+async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<u8>) {
     let mut tx = scene.begin().await;
     let now = tx.now().await.unwrap();
     let details = leaf.map(|leaf| {
@@ -32,10 +33,10 @@ async fn reached(scene: &Scene, monitor: Uuid, address: &str, leaf: Option<u8>) 
         let result = |ago: i64, address: &str| NewResult {
             monitor_id: monitor,
             revision: 1,
-            slot: now / 60_000 - ago,
-            due_us: (now - ago * 60_000) * 1_000,
-            started_us: (now - ago * 60_000) * 1_000,
-            ended_us: (now - ago * 60_000) * 1_000 + 1,
+            slot: now.as_millis() / 60_000 - ago,
+            due_us: (now - TimeDelta::from_mins(ago)).to_micros(),
+            started_us: (now - TimeDelta::from_mins(ago)).to_micros(),
+            ended_us: (now - TimeDelta::from_mins(ago)).to_micros() + Micros::MICROSECOND,
             outcome: 1,
             address: Some(address.to_owned()),
             details: details.clone(),
@@ -47,8 +48,8 @@ async fn reached(scene: &Scene, monitor: Uuid, address: &str, leaf: Option<u8>) 
     tx.commit().await.unwrap();
 }
 
-async fn monitors<const N: usize>(scene: &Scene, sites: [&str; N]) -> [Uuid; N] {
-    let mut all = [Uuid::nil(); N];
+async fn monitors<const N: usize>(scene: &Scene, sites: [&str; N]) -> [MonitorId; N] {
+    let mut all = [MonitorId::nil(); N];
     for (id, site) in all.iter_mut().zip(sites) {
         *id = scene.monitor(site, &format!("www.{site}.example"), json!({})).await;
     }

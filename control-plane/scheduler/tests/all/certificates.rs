@@ -2,6 +2,8 @@
 
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, TimestampMicros};
 use hyperverge_control_scheduler::certificates;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::{certificates as watched, states};
@@ -10,14 +12,13 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
 use serde_json::json;
-use uuid::Uuid;
 
 const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
 const NOTHING: [&str; 0] = [];
 
 /// Three checks see a certificate with `left` of its `life` seconds. Returns what is sent then.
-async fn serve(scene: &mut Scene, monitors: &[Uuid], left: i64, life: i64) -> Vec<String> {
+async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) -> Vec<String> {
     let before = scene.outbox().await.len();
     let mut tx = scene.begin().await;
     let (now, (region_id, agent)) = (tx.now().await.unwrap(), scene.seat(0));
@@ -36,16 +37,18 @@ async fn serve(scene: &mut Scene, monitors: &[Uuid], left: i64, life: i64) -> Ve
         monitor_id,
         revision: 1,
         slot,
-        due_us: slot,
-        started_us: slot,
-        ended_us: slot,
+        due_us: TimestampMicros::from_micros(slot),
+        started_us: TimestampMicros::from_micros(slot),
+        ended_us: TimestampMicros::from_micros(slot),
         outcome: Outcome::Ok as i64,
-        certificate_expires_s: Some(now / 1_000 + left),
+        certificate_expires_s: Some(now.as_secs() + left),
         details: Some(details.clone()),
         ..NewResult::default()
     };
-    let rows: Vec<_> =
-        monitors.iter().flat_map(|id| (0..3).map(|n| result(*id, now * 1_000 + n))).collect();
+    let rows: Vec<_> = monitors
+        .iter()
+        .flat_map(|id| (0..3).map(|n| result(*id, now.as_millis() * 1_000 + n)))
+        .collect();
     results::insert(&mut tx, &origin, &rows).await.unwrap();
     watched::watch(&mut tx, scene.organisation(), &rows, now).await.unwrap();
     tx.commit().await.unwrap();
@@ -55,7 +58,7 @@ async fn serve(scene: &mut Scene, monitors: &[Uuid], left: i64, life: i64) -> Ve
         scene.round().await;
     }
     let sent = scene.sent(before).await;
-    scene.time_passes(600_000).await;
+    scene.time_passes(TimeDelta::from_mins(10)).await;
     sent
 }
 

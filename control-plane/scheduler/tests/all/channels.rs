@@ -1,14 +1,16 @@
 //! A channel that keeps failing cannot say so: the others do.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_scheduler::channels;
 use hyperverge_control_store::{Store, params};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 
 /// Lets `hook` fail since so many ms, or never.
-async fn fails(scene: &Scene, since: Option<i64>) {
+async fn fails(scene: &Scene, since: Option<Timestamp>) {
     const SQL: &str = "UPDATE channels SET failing_since = $1 WHERE name = 'hook'";
     let mut tx = scene.begin().await;
     let now = tx.now().await.unwrap();
@@ -16,7 +18,7 @@ async fn fails(scene: &Scene, since: Option<i64>) {
     tx.commit().await.unwrap();
 }
 
-async fn notified(scene: &mut Scene, holder: uuid::Uuid) -> Vec<(String, NoticeKind)> {
+async fn notified(scene: &mut Scene, holder: ProcessId) -> Vec<(String, NoticeKind)> {
     channels::round(&scene.fixture.shared, holder).await.unwrap();
     scene.everything_is_due().await;
     scene.round().await;
@@ -29,9 +31,9 @@ async fn story(store: Store) {
     // `hook` is the only default one, so whatever else there is takes its place.
     scene.channel("other", false).await;
     let holder = clock::new_id();
-    fails(&scene, Some(60_000)).await;
+    fails(&scene, Some(Timestamp::from_millis(60_000))).await;
     assert_eq!(notified(&mut scene, holder).await, [], "receivers restart");
-    fails(&scene, Some(400_000)).await;
+    fails(&scene, Some(Timestamp::from_millis(400_000))).await;
     let opened = ("other".to_owned(), NoticeKind::Opened);
     assert_eq!(notified(&mut scene, holder).await, std::slice::from_ref(&opened));
     let notice = scene.outbox().await.remove(0).1;

@@ -1,7 +1,9 @@
 //! Older checks are packed, and reading them gives the same results.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::series::Day;
+use hyperverge_control_core::time::{Micros, TimeDelta, TimestampMicros};
 use hyperverge_control_scheduler::compaction::{self, Progress};
 use hyperverge_control_store::results::{
     self, Direction, Filter, NewResult, Origin, Outcomes, StoredResult,
@@ -14,22 +16,22 @@ use hyperverge_test_servers::back_ends::on_both;
 use std::sync::Mutex;
 use uuid::Uuid;
 
-const HOUR_US: i64 = 3_600_000_000;
-const DAY_US: i64 = 24 * HOUR_US;
+const HOUR_US: Micros = Micros::from_micros(3_600_000_000);
+const DAY_US: Micros = HOUR_US.saturating_mul(24);
 
 /// A monitor with a check every minute until now.
 struct Watched {
     fixture: Fixture,
-    monitor: Uuid,
-    region: Uuid,
-    now_us: i64,
+    monitor: MonitorId,
+    region: RegionId,
+    now_us: TimestampMicros,
 }
 
 impl Watched {
     async fn new(store: hyperverge_control_store::Store, hours: i64) -> Self {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let now_us = tx.now().await.unwrap() * 1_000 / 60_000_000 * 60_000_000;
+        let now_us = tx.now().await.unwrap().floor(TimeDelta::from_mins(1)).to_micros();
         let region = tx.fetch_all("SELECT region_id FROM agents", params![]).await.unwrap();
         let region = region[0].get("region_id").unwrap();
         tx.commit().await.unwrap();
@@ -57,15 +59,15 @@ impl Watched {
     }
 
     fn check(&self, minutes_ago: i64) -> NewResult {
-        let due_us = self.now_us - minutes_ago * 60_000_000;
+        let due_us = self.now_us - TimeDelta::from_mins(minutes_ago).to_micros();
         let failed = minutes_ago % 50 == 7;
         NewResult {
             monitor_id: self.monitor,
             revision: 1,
-            slot: due_us / 60_000_000,
+            slot: due_us.div_euclid(Micros::from_secs(60)),
             due_us,
-            started_us: due_us + 3_000,
-            ended_us: due_us + 53_000,
+            started_us: due_us + Micros::from_micros(3_000),
+            ended_us: due_us + Micros::from_micros(53_000),
             outcome: if failed { 3 } else { 1 },
             reason: failed.then(|| "timeout_connect".to_owned()),
             ..NewResult::default()
@@ -102,7 +104,11 @@ impl Watched {
         let (organisation, outcomes) = (self.fixture.organisation, Outcomes::of([Outcome::Fail]));
         let (mut pages, mut before) = (Vec::new(), None);
         loop {
-            let filter = Filter { region: None, outcomes, due_us: i64::MIN..=i64::MAX };
+            let filter = Filter {
+                region: None,
+                outcomes,
+                due_us: TimestampMicros::MIN..=TimestampMicros::MAX,
+            };
             let found = results::search(&mut tx, organisation, self.monitor, filter, before, limit);
             let found = found.await.unwrap();
             pages.push(found.results);
@@ -125,7 +131,7 @@ impl Watched {
     }
 }
 
-fn described(results: &[StoredResult]) -> Vec<(i64, i64, Option<&str>)> {
+fn described(results: &[StoredResult]) -> Vec<(TimestampMicros, i64, Option<&str>)> {
     results.iter().map(|one| (one.due_us, one.outcome, one.reason.as_deref())).collect()
 }
 
@@ -143,14 +149,16 @@ async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
         let mut tx = watched.fixture.shared.store.begin().await.unwrap();
         let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
         let series = series::of_monitor(&mut tx, organisation, monitor, None).await.unwrap();
-        let old = i64::MIN..=watched.now_us - DAY_US;
+        let old = TimestampMicros::MIN..=watched.now_us - DAY_US;
         let checks = results::span(&mut tx, &series[0], old.clone(), Direction::OldestFirst, 999);
-        for checks in
-            checks.await.unwrap().chunk_by(|a, b| a.key().0 / DAY_US == b.key().0 / DAY_US)
+        for checks in checks
+            .await
+            .unwrap()
+            .chunk_by(|a, b| a.key().0.div_euclid(DAY_US) == b.key().0.div_euclid(DAY_US))
         {
             let mut day = Day::default();
             day.add(checks.to_vec());
-            let packed = PackedDay::new(checks[0].key().0 / DAY_US, &day);
+            let packed = PackedDay::new(checks[0].key().0.div_euclid(DAY_US), &day);
             segments::put(&mut tx, series[0].id, packed).await.unwrap();
         }
         tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old.end()]).await.unwrap();
@@ -213,7 +221,11 @@ async fn what_is_older_than_the_retention_goes() {
         let mut tx = watched.fixture.shared.store.read().await.unwrap();
         let rows = tx.fetch_all("SELECT day FROM summaries ORDER BY day", params![]).await.unwrap();
         let first: i64 = rows[0].get("day").unwrap();
-        assert_eq!(first, (watched.now_us - 91 * DAY_US) / DAY_US, "uptime is kept longer");
+        assert_eq!(
+            first,
+            (watched.now_us - 91 * DAY_US).div_euclid(DAY_US),
+            "uptime is kept longer"
+        );
     })
     .await;
 }
@@ -238,7 +250,7 @@ async fn as_older_version(tx: &mut Tx, watched: &Watched, minutes: i64) {
             row.ended_us,
             row.outcome,
             row.reason,
-            row.due_us / 1_000
+            row.due_us.to_millis()
         ];
         tx.execute(SQL, values).await.unwrap();
     }

@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::RegionId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_store::confirmations::{self, NewConfirmation, OpenOrder};
 use hyperverge_control_store::params;
@@ -10,14 +12,13 @@ use hyperverge_protocol::wire::{BurstOrder, Envelope};
 use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
-use uuid::Uuid;
 
-async fn ask(fixture: &Fixture, expires_in: i64) -> NewConfirmation {
+async fn ask(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
     let monitor_id = fixture.monitor(&format!("m{expires_in}")).await;
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let region = tx.fetch_optional("SELECT id FROM regions", params![]).await.unwrap().unwrap();
-    let region_id: Uuid = region.get("id").unwrap();
+    let region_id: RegionId = region.get("id").unwrap();
     let new = NewConfirmation {
         id: clock::new_id(),
         monitor_id,
@@ -45,8 +46,8 @@ async fn open(fixture: &Fixture) -> Vec<OpenOrder> {
 async fn an_order_is_signed_once_and_an_old_one_never() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
-        let new = ask(&fixture, 60_000).await;
-        let old = ask(&fixture, 0).await;
+        let new = ask(&fixture, TimeDelta::from_mins(1)).await;
+        let old = ask(&fixture, TimeDelta::ZERO).await;
         assert!(open(&fixture).await.is_empty(), "unsigned, so nobody sends it");
         for _ in 0..2 {
             tasks::confirmations::round(&fixture.shared).await.unwrap();
@@ -55,7 +56,7 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         assert_eq!(metrics.burst_orders_signed_total.get(), 1);
         let orders = open(&fixture).await;
         assert_eq!(orders.len(), 1);
-        assert_eq!((orders[0].id, &orders[0].agent_id), (new.id, &fixture.agent));
+        assert_eq!((orders[0].id, &orders[0].agent_id), (new.id.as_uuid(), &fixture.agent));
 
         let sealed = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
         let key = fixture.shared.keys.for_token().assignment;
@@ -64,11 +65,11 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         assert_eq!(hex::encode(&order.agent_id), fixture.agent);
         assert_eq!(order.monitor_id, new.monitor_id.as_bytes().as_slice());
         let times = (order.asked_ms, order.expires_ms);
-        assert_eq!(times, (new.asked_at, new.expires_at));
+        assert_eq!(times, (new.asked_at.as_millis(), new.expires_at.as_millis()));
         assert_eq!((order.revision, order.failures), (1, 2));
 
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let range = (0, i64::MAX);
+        let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
         let (organisation, monitor) = (fixture.organisation, old.monitor_id);
         let over =
             confirmations::confirmation(&mut tx, organisation, monitor, range, 9).await.unwrap();

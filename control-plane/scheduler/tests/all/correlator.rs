@@ -4,6 +4,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::paging::{self, Plan};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator;
 use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
 use hyperverge_control_store::{groups, leases, params};
@@ -181,7 +182,7 @@ async fn the_evidence_of_a_notice_decides_the_same_again() {
         let input: paging::Input = serde_json::from_value(evidence["input"].clone()).unwrap();
         assert_eq!(input.candidates.len(), 2, "the third shares nothing");
         let then: Plan = serde_json::from_value(evidence["plan"].clone()).unwrap();
-        let again = paging::plan(&input, evidence["now"].as_i64().unwrap());
+        let again = paging::plan(&input, Timestamp::from_millis(evidence["now"].as_i64().unwrap()));
         assert_eq!(again.about(lead.id), then);
     })
     .await;
@@ -239,8 +240,8 @@ pub(crate) async fn silence(scene: &Scene, monitor: &str) -> StoredSuppression {
             kind: SuppressionKind::Silence,
             matchers: Matchers { monitors, ..Matchers::default() },
             incident_id: None,
-            starts_at: now - 1_000,
-            ends_at: now + 3_600_000,
+            starts_at: now - TimeDelta::from_secs(1),
+            ends_at: now + TimeDelta::from_hours(1),
             text: "known".to_owned(),
         },
         repeats: None,
@@ -293,7 +294,7 @@ async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing
         let row = tx.fetch_optional(sql, params![]).await.unwrap().unwrap();
         let now = tx.now().await.unwrap();
         assert!(
-            row.get::<i64>("due_at").unwrap() <= now + paging::RECHECK_MS,
+            row.get::<Timestamp>("due_at").unwrap() <= now + paging::RECHECK_MS,
             "looked at again soon"
         );
         stored.suppression.ends_at = now;
@@ -334,7 +335,9 @@ async fn a_lost_lease_writes_nothing() {
         scene.see(&[one], &[0]).await;
         let mut tx = scene.begin().await;
         let (organisation, other) = (scene.organisation(), clock::new_id());
-        let lease = leases::acquire(&mut tx, organisation, "correlator", other, 30_000).await;
+        let lease =
+            leases::acquire(&mut tx, organisation, "correlator", other, TimeDelta::from_secs(30))
+                .await;
         let lease = lease.unwrap().unwrap();
         tx.commit().await.unwrap();
         scene.round().await;
@@ -343,7 +346,14 @@ async fn a_lost_lease_writes_nothing() {
         let mut tx = scene.begin().await;
         leases::release(&mut tx, lease.holder).await.unwrap();
         let successor = clock::new_id();
-        let newer = leases::acquire(&mut tx, organisation, "correlator", successor, 30_000).await;
+        let newer = leases::acquire(
+            &mut tx,
+            organisation,
+            "correlator",
+            successor,
+            TimeDelta::from_secs(30),
+        )
+        .await;
         let newer = newer.unwrap().unwrap();
         assert!(newer.fence > lease.fence);
         tx.commit().await.unwrap();

@@ -2,19 +2,20 @@
 
 use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{IncidentId, MonitorId};
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::history::{self, Span};
 use hyperverge_control_store::{Store, incidents};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
-const MINUTE: i64 = 60_000;
+const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const NOTHING: [&str; 0] = [];
 
 impl ApiScene {
     /// Lets time pass, and returns what is sent then.
-    pub(super) async fn after(&mut self, ms: i64) -> Vec<String> {
+    pub(super) async fn after(&mut self, ms: TimeDelta) -> Vec<String> {
         let before = self.scene.outbox().await.len();
         self.scene.time_passes(ms).await;
         for _ in 0..2 {
@@ -23,7 +24,7 @@ impl ApiScene {
         self.scene.sent(before).await
     }
 
-    pub(super) async fn acknowledge(&self, incident: Uuid) {
+    pub(super) async fn acknowledge(&self, incident: IncidentId) {
         let mut tx = self.scene.begin().await;
         let (organisation, now) = (self.scene.organisation(), tx.now().await.unwrap());
         assert!(
@@ -34,7 +35,7 @@ impl ApiScene {
         tx.commit().await.unwrap();
     }
 
-    pub(super) async fn failing(&self, name: &str, more: Value) -> Uuid {
+    pub(super) async fn failing(&self, name: &str, more: Value) -> MonitorId {
         let monitor = self.scene.monitor(name, "edge.example", more).await;
         self.scene.see(&[monitor], &[0, 1, 2]).await;
         monitor
@@ -59,14 +60,14 @@ async fn each_step_is_taken_once_and_hears_the_end() {
     on_both(async |store| {
         let mut asked = escalating(store).await;
         let shop = asked.failing("shop", json!({})).await;
-        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
         assert_eq!(asked.after(9 * MINUTE).await, NOTHING);
         assert_eq!(asked.after(MINUTE).await, ["lead opened shop"]);
         assert_eq!(asked.after(10 * MINUTE).await, ["lead reminder shop", "boss opened shop"]);
         assert_eq!(asked.after(600 * MINUTE).await, NOTHING);
         asked.scene.see(&[shop], &[]).await;
         assert_eq!(
-            asked.after(0).await,
+            asked.after(TimeDelta::ZERO).await,
             ["hook", "lead", "boss"].map(|to| format!("{to} resolved shop"))
         );
     })
@@ -82,10 +83,10 @@ async fn backtest_counts_an_escalated_outage_as_notified_once() {
             assert!(!asked.after(minutes * MINUTE).await.is_empty());
         }
         asked.scene.see(&[shop], &[]).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         let mut tx = asked.scene.begin().await;
         let (organisation_id, until) = (asked.scene.organisation(), tx.now().await.unwrap());
-        let span = Span { organisation_id, monitor_id: shop, from: 0, until };
+        let span = Span { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
         let [outage] = history::outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
         let pages: Vec<_> = outage.pages.iter().map(|it| (it.kind, it.regions.len())).collect();
         assert_eq!(pages, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
@@ -98,7 +99,7 @@ async fn silence_pauses_the_steps_and_acknowledging_stops_them() {
     on_both(async |store| {
         let mut asked = escalating(store).await;
         asked.failing("shop", json!({})).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         asked.after(4 * MINUTE).await;
         let ends_at = at(clock::wall_ms() + 30 * MINUTE);
         let silence =
@@ -127,7 +128,7 @@ async fn only_the_channel_that_asks_is_reminded_until_the_group_is_acknowledged(
         asked.post("channels", channel).await;
         let first = asked.failing("first", json!({})).await;
         asked.failing("second", json!({})).await;
-        assert_eq!(asked.after(0).await.len(), 2);
+        assert_eq!(asked.after(TimeDelta::ZERO).await.len(), 2);
         assert_eq!(asked.after(MINUTE / 2).await, NOTHING);
         assert_eq!(asked.after(MINUTE / 2).await, ["mail reminder first"]);
         asked.scene.see(&[first], &[]).await;
@@ -144,7 +145,7 @@ async fn only_the_channel_that_asks_is_reminded_until_the_group_is_acknowledged(
 async fn route_applies_only_in_its_hours_and_then_hears_what_goes_on() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;
-        let hour = clock::wall_ms() / (60 * MINUTE);
+        let hour = clock::wall_ms().div_euclid(60 * MINUTE);
         let hours = |from: i64, until: i64| {
             let time = |offset: i64| format!("{}:00", (hour + offset) % 24);
             json!([{ "from": time(from), "until": time(until), "time_zone": "UTC" }])
@@ -156,7 +157,7 @@ async fn route_applies_only_in_its_hours_and_then_hears_what_goes_on() {
             .post("routes", json!({ "name": "later", "channels": ["later"], "hours": hours(3, 4) }))
             .await;
         asked.failing("shop", json!({})).await;
-        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
         asked
             .post(
                 "routes",
@@ -175,12 +176,15 @@ async fn team_hears_the_end_of_its_own_members() {
         asked.scene.channel("search", false).await;
         let shop = asked.failing("shop", json!({})).await;
         let search = asked.failing("search", json!({ "notify": ["search"] })).await;
-        assert_eq!(asked.after(0).await, ["hook opened shop", "search opened search"]);
+        assert_eq!(
+            asked.after(TimeDelta::ZERO).await,
+            ["hook opened shop", "search opened search"]
+        );
         asked.scene.see(&[search], &[]).await;
-        assert_eq!(asked.after(0).await, NOTHING, "the others may recover too");
+        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING, "the others may recover too");
         assert_eq!(asked.after(2 * MINUTE).await, ["search resolved search"]);
         asked.scene.see(&[shop], &[]).await;
-        assert_eq!(asked.after(0).await, ["hook resolved shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved shop"]);
         let outbox = asked.scene.outbox().await;
         assert!(outbox.iter().all(|(_, it)| it.incident_id == outbox[0].1.incident_id));
     })
@@ -198,13 +202,13 @@ async fn alertmanager_gets_each_member_with_its_labels_and_its_own_end() {
         let shop = asked.failing("shop", json!({ "labels": { "team": "a" } })).await;
         let search = asked.failing("search", json!({ "labels": { "team": "b" } })).await;
         assert_eq!(
-            asked.after(0).await,
+            asked.after(TimeDelta::ZERO).await,
             ["hook opened shop", "am opened shop", "am opened search"]
         );
         let (_, last) = asked.scene.outbox().await.pop().unwrap();
         assert_eq!((last.kind, &*last.labels["team"], last.group), (NoticeKind::Opened, "b", None));
         asked.scene.see(&[shop], &[]).await;
-        assert_eq!(asked.after(0).await, ["am resolved shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["am resolved shop"]);
         asked.scene.see(&[search], &[]).await;
         assert_eq!(asked.after(MINUTE).await, ["hook resolved shop", "am resolved search"]);
     })

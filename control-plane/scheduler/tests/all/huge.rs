@@ -3,6 +3,8 @@
 use crate::large::{EVERYWHERE, many};
 use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{MonitorId, ProcessId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
 use hyperverge_control_scheduler::limits::LOCKED_INCIDENTS;
 use hyperverge_control_scheduler::table::FOLLOW_UPS;
@@ -13,20 +15,21 @@ use hyperverge_control_store::{Dialect, Store, intents, leases, states};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use uuid::Uuid;
 
 /// With one monitor fewer, it would not be huge.
-async fn huge_outage(store: Store) -> (Scene, Vec<Uuid>) {
+async fn huge_outage(store: Store) -> (Scene, Vec<MonitorId>) {
     let scene = Scene::new(store, 3).await;
     let all = many(&scene, "edge", HUGE_OUTAGE / 3 + 1).await;
     scene.see(&all, EVERYWHERE).await;
     (scene, all)
 }
 
-async fn planned_rechecks(scene: &Scene, monitors: &[Uuid]) -> usize {
+async fn planned_rechecks(scene: &Scene, monitors: &[MonitorId]) -> usize {
     let (mut tx, organisation) = (scene.begin().await, scene.organisation());
     let now = tx.now().await.unwrap();
-    evaluate_and_recheck(&mut tx, organisation, monitors.to_vec(), 0, now).await.unwrap();
+    evaluate_and_recheck(&mut tx, organisation, monitors.to_vec(), TimeDelta::ZERO, now)
+        .await
+        .unwrap();
     let states = states::verdicts(&mut tx, organisation, monitors.to_vec()).await.unwrap();
     states.values().filter(|state| state.recheck.is_some()).count()
 }
@@ -50,7 +53,15 @@ async fn one_replica_compares_the_alerts_of_a_huge_outage() {
         let (organisation, other) = (scene.organisation(), clock::new_id());
         for (lease_ms, left) in [(600_000, 1), (0, 0)] {
             let mut tx = scene.begin().await;
-            leases::acquire(&mut tx, organisation, FOLLOW_UPS.name, other, lease_ms).await.unwrap();
+            leases::acquire(
+                &mut tx,
+                organisation,
+                FOLLOW_UPS.name,
+                other,
+                TimeDelta::from_millis(lease_ms),
+            )
+            .await
+            .unwrap();
             marks::all(&mut tx, organisation).await.unwrap();
             tx.commit().await.unwrap();
             follow_ups::round(&scene.fixture.shared).await.unwrap();
@@ -75,7 +86,8 @@ async fn unrelated_alert_does_not_wait_for_the_locks_of_new_members() {
         let mut ingest = scene.begin().await;
         scene.saw(&mut ingest, &edge[edge.len() - 1..], &[]).await;
         let shared = scene.fixture.shared.clone();
-        let mut holder = std::mem::replace(&mut scene.correlator, Correlator::new(Uuid::nil()));
+        let mut holder =
+            std::mem::replace(&mut scene.correlator, Correlator::new(ProcessId::nil()));
         let round = tokio::spawn(async move { correlator::round(&shared, &mut holder).await });
         scene.until_a_lock_is_awaited().await;
         if ingest.dialect() == Dialect::Postgres {
@@ -107,7 +119,7 @@ async fn silenced_outage_waits_in_all_its_parts() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;
         let edge = many(&asked.scene, "edge", LOCKED_INCIDENTS as i64 + 1).await;
-        let ends_at = at(clock::wall_ms() + 1_800_000);
+        let ends_at = at(clock::wall_ms() + TimeDelta::from_mins(30));
         let silence =
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
         asked.post("silences", silence).await;
@@ -118,7 +130,7 @@ async fn silenced_outage_waits_in_all_its_parts() {
         let waiting = intents::waiting(&mut tx, asked.scene.organisation(), 999).await.unwrap();
         drop(tx);
         assert_eq!(waiting.iter().filter(|it| it.suppression_reason.is_some()).count(), edge.len());
-        assert_eq!(asked.after(1_800_000).await, ["hook opened edge-0"]);
+        assert_eq!(asked.after(TimeDelta::from_mins(30)).await, ["hook opened edge-0"]);
     })
     .await;
 }

@@ -2,6 +2,8 @@
 
 use crate::replay::{ApiScene, at};
 use hyperverge_control_api::limits::BOARD_MONITORS;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
 use hyperverge_control_scheduler::limits::{COMPARED_MEMBERS, CORRELATED_BYSTANDERS};
 use hyperverge_control_store::alerts::marks;
@@ -11,11 +13,10 @@ use hyperverge_protocol::wire::Lane;
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use uuid::Uuid;
 
 pub(crate) const EVERYWHERE: &[usize] = &[0, 1, 2];
 
-pub(crate) async fn many(scene: &Scene, host: &str, count: i64) -> Vec<Uuid> {
+pub(crate) async fn many(scene: &Scene, host: &str, count: i64) -> Vec<MonitorId> {
     let (mut tx, mut all) = (scene.begin().await, Vec::new());
     for number in 0..count {
         all.push(
@@ -39,7 +40,8 @@ async fn faulty_agent_of_a_sampled_organisation_notifies_nobody() {
         }
         let mut tx = scene.begin().await;
         // The others were checked half a minute ago, so the three failures are the newest checks.
-        let values = params![(tx.now().await.unwrap() - 30_000) % 60_000];
+        let values =
+            params![(tx.now().await.unwrap() - TimeDelta::from_secs(30)) % TimeDelta::from_mins(1)];
         tx.execute("UPDATE assignments SET anchor_ms = $1", values).await.unwrap();
         scene.saw(&mut tx, &failing, &[1]).await;
         tx.commit().await.unwrap();
@@ -50,7 +52,7 @@ async fn faulty_agent_of_a_sampled_organisation_notifies_nobody() {
         let distrusted = standings.iter().filter(|one| one.distrusted_at.is_some());
         assert_eq!(distrusted.map(|one| &*one.id).collect::<Vec<_>>(), [scene.seat(1).1]);
 
-        let sample = samples::draw(&mut tx, organisation, 0).await.unwrap();
+        let sample = samples::draw(&mut tx, organisation, Timestamp::UNIX_EPOCH).await.unwrap();
         let every_fourth = all.iter().step_by(4).filter(|id| sample.ids.contains(id)).count();
         assert_eq!(sample.weight, 4);
         assert!((115..135).contains(&every_fourth), "{every_fourth} stand for 500");
@@ -67,22 +69,26 @@ async fn old_incidents_count_beside_many_that_wait() {
             many(&asked.scene, "edge", CORRELATED_BYSTANDERS + 9).await,
         );
         asked.scene.see(&[&old[..3], &edge[..2]].concat(), EVERYWHERE).await;
-        assert_eq!(asked.after(0).await, ["hook opened old-0", "hook opened edge-0"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened old-0", "hook opened edge-0"]);
         asked.scene.see(&edge[2..], EVERYWHERE).await;
-        assert!(asked.after(0).await.is_empty(), "they wait for their group");
+        assert!(asked.after(TimeDelta::ZERO).await.is_empty(), "they wait for their group");
 
         let child =
             asked.scene.monitor("child", "child.example", json!({ "depends_on": ["old-2"] })).await;
         let other = asked.scene.monitor("other", "other.example", json!({})).await;
         asked.scene.see(&[child, other], EVERYWHERE).await;
-        assert_eq!(asked.after(0).await, ["hook opened other"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened other"]);
         let group = async |name| asked.scene.incident(name).await.group_id.unwrap();
         assert_eq!(group("child").await, group("old-2").await);
 
         asked.scene.see(&edge[..2], &[]).await;
-        assert_eq!(asked.after(0).await, ["hook widened edge-2"], "no all-clear while others wait");
+        assert_eq!(
+            asked.after(TimeDelta::ZERO).await,
+            ["hook widened edge-2"],
+            "no all-clear while others wait"
+        );
         asked.scene.see(&edge[2..], &[]).await;
-        assert_eq!(asked.after(60_000).await, ["hook resolved edge-0"]);
+        assert_eq!(asked.after(TimeDelta::from_mins(1)).await, ["hook resolved edge-0"]);
     })
     .await;
 }
@@ -117,7 +123,7 @@ async fn only_news_of_a_known_group_waits_for_a_backlog() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
         let all = many(&scene, "edge", 2 + i64::from(COMPARED_MEMBERS)).await;
-        let due = async |scene: &Scene, after_ms: i64, is_arriving: bool| {
+        let due = async |scene: &Scene, after_ms: TimeDelta, is_arriving: bool| {
             let mut tx = scene.begin().await;
             let now = tx.now().await.unwrap() + after_ms;
             let behind = "UPDATE agents SET complete_through = 1";
@@ -128,11 +134,11 @@ async fn only_news_of_a_known_group_waits_for_a_backlog() {
             tx.execute(batch, params![i64::from(i32::from(lane)), now]).await.unwrap();
             marks::due(&mut tx, now, 9).await.unwrap().len()
         };
-        let mut announce = async |monitors: &[Uuid]| {
+        let mut announce = async |monitors: &[MonitorId]| {
             scene.see(monitors, EVERYWHERE).await;
             scene.everything_is_due().await;
             correlator::round(&scene.fixture.shared, &mut scene.correlator).await.unwrap();
-            let counts = [due(&scene, 0, true).await, due(&scene, 0, false).await, due(&scene, GROUP_NEWS_MS + 1, true).await];
+            let counts = [due(&scene, TimeDelta::ZERO, true).await, due(&scene, TimeDelta::ZERO, false).await, due(&scene, GROUP_NEWS_MS + TimeDelta::from_millis(1), true).await];
             follow_ups::round(&scene.fixture.shared).await.unwrap();
             counts
         };
@@ -162,7 +168,7 @@ async fn large_outage_escalates_on_time() {
         tx.commit().await.unwrap();
         scene.round().await;
         for ms in [586_000, 14_000] {
-            scene.time_passes(ms).await;
+            scene.time_passes(TimeDelta::from_millis(ms)).await;
             follow_ups::round(&scene.fixture.shared).await.unwrap();
         }
         let mut sent = scene.sent(2).await;
@@ -180,7 +186,7 @@ async fn large_board_shows_each_verdict_and_silence_with_its_next_reading() {
         let first = asked.get("board").await;
         assert_eq!(first["items"].as_array().unwrap().len(), all.len());
         let (since, silenced) = (first["next"].as_i64().unwrap(), format!("edge-{}", all.len() - 2));
-        let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced] }, "ends_at": at(since + 3_600_000) });
+        let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced] }, "ends_at": at(Timestamp::from_millis(since + 3_600_000)) });
         asked.post("silences", silence).await;
         asked.scene.see(&all[all.len() - 1..], &[0]).await;
         let mut board = first;
@@ -236,7 +242,7 @@ async fn monitor_whose_results_are_behind_is_not_up() {
             let now = tx.now().await.unwrap();
             let sql =
                 "UPDATE agents SET complete_through = $1, last_heartbeat_at = $1 WHERE id = $2";
-            let values = params![now - 600_000, asked.scene.seat(region).1];
+            let values = params![now - TimeDelta::from_mins(10), asked.scene.seat(region).1];
             tx.execute(sql, values).await.unwrap();
             tx.commit().await.unwrap();
             let page = asked.get("board/page").await;

@@ -1,6 +1,7 @@
 //! Notifications of unusual latency.
 
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::regions;
 use hyperverge_test_fixtures::checked::Checked;
 use hyperverge_test_servers::back_ends::on_both;
@@ -58,7 +59,7 @@ async fn silenced_monitor_opens_nothing() {
     on_both(async |store| {
         let mut checked = Checked::new(store).await;
         ask(&checked, "all", json!({})).await;
-        let ends_at = hyperverge_test_fixtures::editor::time(checked.next_at + 7_200_000);
+        let ends_at = hyperverge_test_fixtures::editor::time(checked.next_at + TimeDelta::from_hours(2));
         let silence = json!({ "matchers": { "monitors": ["cart"] }, "comment": "deploy", "ends_at": ends_at });
         checked.app.post("/api/v1/silences", &checked.token, silence).await.expect(201);
         assert_eq!(checked.slow(5, &[0], &[0]).await, NOTHING);

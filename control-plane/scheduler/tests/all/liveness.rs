@@ -3,6 +3,8 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::liveness::{Cursor, everywhere, round};
 use hyperverge_control_scheduler::planner;
 use hyperverge_control_store::{heartbeats, leases, params, presence};
@@ -28,15 +30,15 @@ async fn silence_is_ours_for_a_minute_and_unknown_after() {
         let now = tx.now().await.unwrap();
         drop(tx);
         fixture.run("UPDATE agents SET complete_through = $1", params![now]).await;
-        fixture.age_heartbeat(65_000).await;
+        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
 
         let mut patient = Cursor::default();
-        fixture.listened(0, 0).await;
+        fixture.listened(TimeDelta::ZERO, TimeDelta::ZERO).await;
         round(&fixture.shared, holder, &mut patient).await.unwrap();
         assert_eq!(fixture.text(LOST).await, None, "we began to listen just now");
 
         // The grace is over: another gateway listened before, so to say.
-        fixture.listened(61_000, 0).await;
+        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         round(&fixture.shared, holder, &mut patient).await.unwrap();
         assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
         let summary = fixture.text(REGION_INCIDENT).await.unwrap();
@@ -71,8 +73,8 @@ async fn delayed_heartbeats_keep_the_agent_but_not_an_old_verdict() {
         fixture
             .run("UPDATE agents SET complete_through = last_heartbeat_at - 600000", params![])
             .await;
-        fixture.age_heartbeat(65_000).await;
-        fixture.listened(700_000, 0).await;
+        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
+        fixture.listened(TimeDelta::from_secs(700), TimeDelta::ZERO).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         presence::note_delay(&mut tx).await.unwrap();
         tx.commit().await.unwrap();
@@ -100,13 +102,13 @@ async fn nobody_is_late_while_no_gateway_is_there_to_hear() {
             assert_eq!(region.is_some(), fixture.text(LOST).await.is_some(), "{why}");
             region.is_some()
         };
-        fixture.age_heartbeat(90_000).await;
+        fixture.age_heartbeat(TimeDelta::from_secs(90)).await;
         assert!(!lost("no gateway was ever there").await);
-        fixture.listened(500_000, 89_000).await;
+        fixture.listened(TimeDelta::from_secs(500), TimeDelta::from_secs(89)).await;
         assert!(!lost("the only one went before the agent").await);
-        fixture.listened(3_000, 0).await;
+        fixture.listened(TimeDelta::from_secs(3), TimeDelta::ZERO).await;
         assert!(!lost("another came after a gap").await);
-        fixture.listened(95_000, 2_000).await;
+        fixture.listened(TimeDelta::from_secs(95), TimeDelta::from_secs(2)).await;
         assert!(lost("one was there all along").await);
     })
     .await;
@@ -116,11 +118,14 @@ async fn nobody_is_late_while_no_gateway_is_there_to_hear() {
 async fn a_round_that_outlasts_its_lease_goes_on() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
-        fixture.listened(61_000, 0).await;
-        fixture.age_heartbeat(65_000).await;
+        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let (holder, nil) = (clock::new_id(), uuid::Uuid::nil());
-        let over = leases::acquire(&mut tx, nil, "liveness", holder, 0).await.unwrap().unwrap();
+        let (holder, nil) = (clock::new_id(), OrganisationId::nil());
+        let over = leases::acquire(&mut tx, nil, "liveness", holder, TimeDelta::ZERO)
+            .await
+            .unwrap()
+            .unwrap();
         tx.commit().await.unwrap();
         let everyone = vec![fixture.organisation];
         let mut cursor = Cursor::default();
@@ -128,10 +133,12 @@ async fn a_round_that_outlasts_its_lease_goes_on() {
         assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
 
         // But not when somebody else took it meanwhile.
-        fixture.age_heartbeat(-65_000).await;
+        fixture.age_heartbeat(TimeDelta::from_secs(-65)).await;
         fixture.run("UPDATE leases SET held_until = 1", params![]).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let other = leases::acquire(&mut tx, nil, "liveness", clock::new_id(), 60_000).await;
+        let other =
+            leases::acquire(&mut tx, nil, "liveness", clock::new_id(), TimeDelta::from_mins(1))
+                .await;
         assert!(other.unwrap().is_some());
         tx.commit().await.unwrap();
         everywhere(&fixture.shared, over, everyone, &mut cursor).await.unwrap();
@@ -144,8 +151,8 @@ async fn a_round_that_outlasts_its_lease_goes_on() {
 async fn a_silent_region_with_an_incident_already_is_not_counted_again() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
-        fixture.listened(61_000, 0).await;
-        fixture.age_heartbeat(65_000).await;
+        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
         let opened = || {
             let created = &fixture.shared.metrics.incidents_created_total;
@@ -174,8 +181,8 @@ async fn a_region_whose_only_agent_is_quarantined_is_silent() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
-        fixture.listened(95_000, 0).await;
-        fixture.age_heartbeat(65_000).await;
+        fixture.listened(TimeDelta::from_secs(95), TimeDelta::ZERO).await;
+        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         fixture.run("UPDATE agents SET state = 'quarantined'", params![]).await;
         for _ in 0..2 {
             round(&fixture.shared, holder, &mut cursor).await.unwrap();
@@ -202,7 +209,7 @@ async fn a_job_that_does_not_report_is_missed() {
         let job = (fixture.organisation, id);
         heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         tx.commit().await.unwrap();
-        fixture.listened(61_000, 0).await;
+        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         planner::round(&fixture.shared, holder).await.unwrap();
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
@@ -234,15 +241,15 @@ async fn job_is_unknown_as_soon_as_an_absence_has_ended() {
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
         heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
-        for at in [now - 30 * 60_000, now] {
+        for at in [now - TimeDelta::from_mins(30), now] {
             presence::hear(&mut tx, Role::Api, clock::new_id(), at).await.unwrap();
         }
         tx.commit().await.unwrap();
         let reported = "UPDATE heartbeats SET watched_since = $1, ended_at = $1, look_at = $1";
-        fixture.run(reported, params![now - 60_000]).await;
+        fixture.run(reported, params![now - TimeDelta::from_mins(1)]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"));
-        fixture.run(reported, params![now - 70 * 60_000]).await;
+        fixture.run(reported, params![now - TimeDelta::from_mins(70)]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
     })

@@ -1,5 +1,6 @@
 //! The states of objectives, and their alerts.
 
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
 use hyperverge_test_fixtures::editor::{HOUR_MS, time};
@@ -84,7 +85,7 @@ async fn slow_quorum_notifies_own_channel_once() {
 async fn slow_day_follows_late_results_and_outlasts_them() {
     on_both(async |store| {
         let mut checked = Checked::new(store).await;
-        let midnight = (checked.now().await / (24 * HOUR_MS) - 5) * 24 * HOUR_MS;
+        let midnight = checked.now().await.floor(24 * HOUR_MS) - TimeDelta::from_days(5);
         checked.record(0, &[(midnight - HOUR_MS, "up")]).await;
         checked
             .call(

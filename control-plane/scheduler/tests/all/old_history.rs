@@ -2,13 +2,14 @@
 
 use crate::replay::ApiScene;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::retention;
 use hyperverge_control_store::{Store, monitors, params};
 use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 async fn texts(store: &Store, sql: &'static str) -> Vec<String> {
     store.read().await.unwrap().fetch_as(sql, params![], |row| row.get("found")).await.unwrap()

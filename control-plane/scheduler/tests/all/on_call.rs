@@ -2,28 +2,33 @@
 
 use crate::follow_ups::escalating;
 use crate::replay::{ApiScene, at};
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::Failure;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-const MINUTE: i64 = 60_000;
+const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const NOTHING: [&str; 0] = [];
 
 impl ApiScene {
     /// The next `escalation` or `reminder`: in how many minutes, and its channels.
-    async fn next(&self, incident: Uuid, kind: &str) -> Option<(i64, Value)> {
+    async fn next(&self, incident: IncidentId, kind: &str) -> Option<(i64, Value)> {
         let next = self.get(&format!("incidents/{incident}/follow-ups")).await;
-        let at: Timestamp = next[kind]["at"].as_str()?.parse().unwrap();
-        Some(((at.0 - clock::wall_ms() + MINUTE / 2) / MINUTE, next[kind]["channels"].clone()))
+        let at: ApiTimestamp = next[kind]["at"].as_str()?.parse().unwrap();
+        Some((
+            (Timestamp::from(at) - clock::wall_ms() + MINUTE / 2) / MINUTE,
+            next[kind]["channels"].clone(),
+        ))
     }
 
     /// Returns the request that ends the silence.
-    async fn silence(&self, incident: Uuid, minutes: i64) -> String {
+    async fn silence(&self, incident: IncidentId, minutes: i64) -> String {
         let ends_at = at(clock::wall_ms() + minutes * MINUTE);
         let new = json!({ "comment": "known", "incident_id": incident, "ends_at": ends_at });
         let id = self.post("silences", new).await["id"].clone();
@@ -39,7 +44,7 @@ async fn undone_acknowledgement_of_a_group_sends_the_steps_that_were_forecast() 
         let mut asked = escalating(store).await;
         let first = asked.failing("first", json!({})).await;
         asked.failing("second", json!({})).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         let lead = asked.scene.incident("first").await.id;
         assert_eq!(asked.next(lead, "escalation").await, Some((10, json!(["lead"]))));
         asked.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
@@ -51,7 +56,7 @@ async fn undone_acknowledgement_of_a_group_sends_the_steps_that_were_forecast() 
             asked.call(&format!("DELETE incidents/{lead}/acknowledge"), 200).await;
         }
         assert_eq!(asked.next(lead, "escalation").await, Some((0, json!(["lead"]))));
-        assert_eq!(asked.after(0).await, ["lead opened second"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["lead opened second"]);
         assert_eq!(asked.next(lead, "escalation").await, Some((8, json!(["boss", "lead"]))));
         assert_eq!(asked.after(7 * MINUTE).await, NOTHING);
         assert_eq!(asked.after(MINUTE).await, ["lead reminder second", "boss opened second"]);
@@ -74,7 +79,7 @@ async fn reminder_that_an_acknowledgement_withdrew_is_sent_after_the_undo() {
             json!({ "name": "pager", "kind": "webhook", "config": config, "remind_every": "5m" });
         asked.post("channels", channel).await;
         asked.failing("shop", json!({})).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         let id = asked.scene.incident("shop").await.id;
         assert_eq!(asked.next(id, "reminder").await, Some((5, json!(["pager"]))));
         assert_eq!(asked.after(5 * MINUTE).await, ["pager reminder shop"]);
@@ -100,7 +105,8 @@ async fn silence_of_an_incident_pauses_the_steps_of_any_subject_and_no_other() {
         asked.post("routes", route).await;
         let (mut tx, mut ids) = (asked.scene.begin().await, Vec::new());
         for kind in kinds {
-            let subject = Subject { kind, id: clock::new_id().to_string(), name: kind.to_string() };
+            let subject =
+                Subject { kind, id: clock::new_id::<Uuid>().to_string(), name: kind.to_string() };
             let (organisation, now) = (asked.scene.organisation(), tx.now().await.unwrap());
             let failing =
                 |_: Option<&_>| Failure::warning("test", "fails".into(), now, "so").into();
@@ -109,7 +115,7 @@ async fn silence_of_an_incident_pauses_the_steps_of_any_subject_and_no_other() {
             ids.extend(opened.await.unwrap().1);
         }
         tx.commit().await.unwrap();
-        assert_eq!(asked.after(0).await.len(), 3);
+        assert_eq!(asked.after(TimeDelta::ZERO).await.len(), 3);
         asked.silence(ids[0], 30).await;
         let end = asked.silence(ids[2], 600).await;
         assert_eq!(asked.next(ids[0], "escalation").await, Some((40, json!(["lead"]))));
@@ -129,7 +135,7 @@ async fn silence_of_a_lead_covers_its_group() {
         for name in ["first", "second"] {
             asked.failing(name, json!({})).await;
         }
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         asked.silence(asked.scene.incident("first").await.id, 30).await;
         assert_eq!(asked.get("silences").await["items"][0]["matchers"]["monitors"][0], "first");
         let board = asked.get("board").await;
@@ -147,7 +153,7 @@ async fn wait_after_flapping_ends_only_while_checks_show_the_recovery() {
         let mut asked = ApiScene::new(store, 3).await;
         let flap = json!({ "changes": 2, "within": "30m", "settle": "10m" });
         let shop = asked.failing("shop", json!({ "policy": { "flap": flap } })).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         let id = asked.scene.incident("shop").await.id;
         let (path, resolve) = (format!("incidents/{id}"), format!("POST incidents/{id}/resolve"));
         assert!(asked.call(&resolve, 409).await.contains("not flapping"));
@@ -159,13 +165,14 @@ async fn wait_after_flapping_ends_only_while_checks_show_the_recovery() {
 
         asked.scene.see(&[shop], &[]).await;
         let until = asked.get(&path).await["flapping"]["resolves_at"].clone();
-        let up_at = until.as_str().unwrap().parse::<Timestamp>().unwrap().0 - 10 * MINUTE;
+        let up_at =
+            Timestamp::from(until.as_str().unwrap().parse::<ApiTimestamp>().unwrap()) - 10 * MINUTE;
         asked.settle().await;
         let mut tx = asked.scene.begin().await;
         tx.execute("UPDATE agents SET complete_through = 0", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
         assert!(asked.call(&resolve, 409).await.contains("no check shows"));
-        assert_eq!(asked.after(0).await, NOTHING);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
 
         asked.scene.see(&[shop], &[]).await;
         asked.call(&resolve, 200).await;
@@ -176,7 +183,7 @@ async fn wait_after_flapping_ends_only_while_checks_show_the_recovery() {
         );
         assert!(asked.scene.incident("shop").await.recovered_at.is_some_and(|at| at <= up_at));
         asked.scene.everything_is_due().await;
-        assert_eq!(asked.after(0).await, ["hook resolved shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved shop"]);
         let decisions = asked.explain(id).await["decisions"].as_array().unwrap().clone();
         assert!(decisions.iter().any(|it| it["flapping_until"] == until));
         let end = decisions.iter().find(|it| it["kind"] == "resolved").unwrap();

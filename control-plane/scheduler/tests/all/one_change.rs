@@ -1,6 +1,8 @@
 //! The cost of a change does not grow with the number of monitors.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_scheduler::planner::Planner;
 use hyperverge_control_store::{assignments, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -9,7 +11,6 @@ use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 const MONITORS: usize = 2_000;
 
@@ -28,13 +29,14 @@ fn rewritten(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) ->
 }
 
 /// The monitors of the agent's set, with their revisions.
-async fn held(fixture: &Fixture) -> BTreeMap<Uuid, u64> {
+async fn held(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
     let mut tx = fixture.shared.store.read().await.unwrap();
     let set = assignments::newest_set(&mut tx, keys, organisation, &fixture.agent, 0).await;
     let parts = set.unwrap().unwrap().parts;
     let parts = parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
-    let one = |held: wire::Assignment| (Uuid::from_slice(&held.monitor_id).unwrap(), held.revision);
+    let one =
+        |held: wire::Assignment| (MonitorId::from_slice(&held.monitor_id).unwrap(), held.revision);
     parts.flat_map(|part| part.assignments).map(one).collect()
 }
 
@@ -60,7 +62,7 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
         let others = "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
         execute(&fixture, others).await;
 
-        let mut wanted: BTreeMap<Uuid, u64> = ids.iter().map(|id| (*id, 1)).collect();
+        let mut wanted: BTreeMap<MonitorId, u64> = ids.iter().map(|id| (*id, 1)).collect();
         let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
         let spec = br#"{"name": "changed", "target": "https://example.com/changed"}"#;
         let spec = MonitorSpec::from_json(spec).unwrap();
@@ -70,9 +72,17 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
                 "made" => drop(wanted.insert(fixture.monitor("new").await, 1)),
                 "changed" => {
                     let mut tx = fixture.shared.store.begin().await.unwrap();
-                    monitors::replace(&mut tx, keys, organisation, middle, 2, &spec, 1)
-                        .await
-                        .unwrap();
+                    monitors::replace(
+                        &mut tx,
+                        keys,
+                        organisation,
+                        middle,
+                        2,
+                        &spec,
+                        Timestamp::from_millis(1),
+                    )
+                    .await
+                    .unwrap();
                     tx.commit().await.unwrap();
                     wanted.insert(middle, 2);
                 }
@@ -80,7 +90,9 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
                     let mut tx = fixture.shared.store.begin().await.unwrap();
                     let monitor = monitors::get(&mut tx, organisation, middle).await;
                     let monitor = monitor.unwrap().unwrap();
-                    monitors::delete(&mut tx, organisation, &monitor, 1).await.unwrap();
+                    monitors::delete(&mut tx, organisation, &monitor, Timestamp::from_millis(1))
+                        .await
+                        .unwrap();
                     tx.commit().await.unwrap();
                     wanted.remove(&middle);
                 }
@@ -114,7 +126,9 @@ async fn revision_loses_its_secrets_when_no_agent_has_it() {
         planner.round(&fixture.shared).await.unwrap();
         let spec = MonitorSpec::from_json(json.replace("s3cret", "another").as_bytes()).unwrap();
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        monitors::replace(&mut tx, keys, organisation, id, 2, &spec, 1).await.unwrap();
+        monitors::replace(&mut tx, keys, organisation, id, 2, &spec, Timestamp::from_millis(1))
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(with_secrets().await, [1, 2], "the agent still has the first");
         planner.round(&fixture.shared).await.unwrap();
@@ -122,7 +136,7 @@ async fn revision_loses_its_secrets_when_no_agent_has_it() {
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        monitors::delete(&mut tx, organisation, &monitor, 2).await.unwrap();
+        monitors::delete(&mut tx, organisation, &monitor, Timestamp::from_millis(2)).await.unwrap();
         tx.commit().await.unwrap();
         planner.round(&fixture.shared).await.unwrap();
         assert_eq!(with_secrets().await, [0; 0]);

@@ -1,21 +1,22 @@
 //! An outage has its own incident and its own end, whatever warning there is.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use uuid::Uuid;
 
-async fn degrade(scene: &mut Scene, monitors: &[Uuid]) {
+async fn degrade(scene: &mut Scene, monitors: &[MonitorId]) {
     let mut tx = scene.begin().await;
     scene.degrade(&mut tx, monitors).await;
     tx.commit().await.unwrap();
     scene.round().await;
 }
 
-async fn see(scene: &mut Scene, monitor: Uuid, failing: &[usize]) {
+async fn see(scene: &mut Scene, monitor: MonitorId, failing: &[usize]) {
     scene.see(&[monitor], failing).await;
     scene.round().await;
 }
@@ -70,7 +71,7 @@ async fn outage_ends_although_one_region_keeps_failing() {
         see(&mut scene, shop, &[0, 1, 2]).await;
         see(&mut scene, shop, &[0]).await;
         assert_eq!(scene.sent(1).await, [""; 0], "the last region may still recover");
-        scene.time_passes(140_000).await;
+        scene.time_passes(TimeDelta::from_secs(140)).await;
         see(&mut scene, shop, &[0]).await;
         assert_eq!(scene.sent(1).await, ["hook resolved shop"]);
         let [rest, outage] = scene.incidents().await.try_into().unwrap();
@@ -87,7 +88,7 @@ async fn region_with_late_results_is_not_said_to_keep_failing() {
         let shop = scene.monitor("shop", "shop.example", json!({})).await;
         see(&mut scene, shop, &[0, 1, 2]).await;
         see(&mut scene, shop, &[0]).await;
-        scene.time_passes(140_000).await;
+        scene.time_passes(TimeDelta::from_secs(140)).await;
         let mut tx = scene.begin().await;
         let sql = "UPDATE region_states SET observed_at = observed_at - 141000";
         tx.execute(sql, params![]).await.unwrap();
@@ -108,12 +109,12 @@ async fn notify_after_ignores_only_shorter_outages() {
         let policy = json!({ "policy": { "notify_after": "5m" } });
         let shop = scene.monitor("shop", "shop.example", policy).await;
         see(&mut scene, shop, &[0, 1, 2]).await;
-        scene.time_passes(290_000).await;
+        scene.time_passes(TimeDelta::from_secs(290)).await;
         scene.round().await;
         see(&mut scene, shop, &[]).await;
         assert_eq!(scene.sent(0).await, [""; 0]);
         see(&mut scene, shop, &[0, 1, 2]).await;
-        scene.time_passes(300_000).await;
+        scene.time_passes(TimeDelta::from_mins(5)).await;
         scene.round().await;
         see(&mut scene, shop, &[]).await;
         assert_eq!(scene.sent(0).await, ["hook opened shop", "hook resolved shop"]);
@@ -128,7 +129,7 @@ async fn outages_below_notify_after_never_flap() {
         let policy = json!({ "policy": { "notify_after": "5m" } });
         let shop = scene.monitor("shop", "shop.example", policy).await;
         degrade(&mut scene, &[shop]).await;
-        scene.time_passes(400_000).await;
+        scene.time_passes(TimeDelta::from_secs(400)).await;
         degrade(&mut scene, &[shop]).await;
         for _ in 0..6 {
             see(&mut scene, shop, &[0, 1, 2]).await;

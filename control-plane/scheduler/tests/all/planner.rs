@@ -4,6 +4,8 @@ use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::{RegionState, StateRow, Verdict};
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::planner;
 use hyperverge_control_store::agents::{self, AgentState, NewAgent};
 use hyperverge_control_store::assignments::{self, StoredSet};
@@ -181,14 +183,14 @@ async fn a_monitor_waits_for_an_agent_that_offers_its_kind() {
     .await;
 }
 
-async fn verdict(fixture: &Fixture, monitor: uuid::Uuid) -> MonitorState {
+async fn verdict(fixture: &Fixture, monitor: MonitorId) -> MonitorState {
     let mut tx = fixture.shared.store.read().await.unwrap();
     let found = states::verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
     found[&monitor].clone()
 }
 
 /// The only agent reported lately and its monitor is up; then it comes to `state`.
-async fn put_out(fixture: &Fixture, monitor: uuid::Uuid, state: AgentState) {
+async fn put_out(fixture: &Fixture, monitor: MonitorId, state: AgentState) {
     let up = MonitorState { verdict: Verdict::Up, ..verdict(fixture, monitor).await };
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
@@ -209,15 +211,21 @@ async fn revoked_agent_makes_a_lasting_outage_due() {
         planner::round(&fixture.shared, holder).await.unwrap();
         put_out(&fixture, monitor, AgentState::Revoked).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let until = tx.now().await.unwrap() + 500_000;
+        let until = tx.now().await.unwrap() + TimeDelta::from_secs(500);
         let lasting = "UPDATE monitor_states SET verdict = 'down', unchanged_until = $1";
         tx.execute(lasting, params![until]).await.unwrap();
         tx.commit().await.unwrap();
         planner::round(&fixture.shared, holder).await.unwrap();
         let (mut tx, all) =
-            (fixture.shared.store.read().await.unwrap(), (uuid::Uuid::nil(), uuid::Uuid::max()));
-        let due =
-            states::due_for_evaluation(&mut tx, fixture.organisation, 0..=until, all, 9).await;
+            (fixture.shared.store.read().await.unwrap(), (MonitorId::nil(), MonitorId::max()));
+        let due = states::due_for_evaluation(
+            &mut tx,
+            fixture.organisation,
+            Timestamp::UNIX_EPOCH..=until,
+            all,
+            9,
+        )
+        .await;
         assert_eq!(due.unwrap(), [monitor]);
     })
     .await;

@@ -3,30 +3,39 @@
 use crate::replay::ApiScene;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::notification::{Circumstances, Message, compose};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{deliveries, monitors, params, presence};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use uuid::Uuid;
 
-const MINUTE: i64 = 60_000;
+const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const NOTHING: [&str; 0] = [];
 const EVERYWHERE: &[usize] = &[0, 1, 2];
 
 impl ApiScene {
     /// Keeps the revision, which the scene's results have.
-    pub(crate) async fn edit(&self, id: Uuid, change: impl FnOnce(&mut MonitorSpec)) {
+    pub(crate) async fn edit(&self, id: MonitorId, change: impl FnOnce(&mut MonitorSpec)) {
         let (mut tx, organisation) = (self.scene.begin().await, self.scene.organisation());
         let mut spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
         change(&mut spec);
         tx.execute("DELETE FROM monitor_revisions WHERE monitor_id = $1", params![id])
             .await
             .unwrap();
-        monitors::replace(&mut tx, &self.scene.fixture.shared.keys, organisation, id, 1, &spec, 0)
-            .await
-            .unwrap();
+        monitors::replace(
+            &mut tx,
+            &self.scene.fixture.shared.keys,
+            organisation,
+            id,
+            1,
+            &spec,
+            Timestamp::UNIX_EPOCH,
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
     }
 
@@ -41,7 +50,12 @@ impl ApiScene {
         compose(
             &notice,
             None,
-            &Circumstances { made_at: 0, now: 0, replayed: false, standing: None },
+            &Circumstances {
+                made_at: Timestamp::UNIX_EPOCH,
+                now: Timestamp::UNIX_EPOCH,
+                replayed: false,
+                standing: None,
+            },
         )
     }
 }
@@ -52,18 +66,18 @@ async fn headline_has_the_count_and_names_of_its_moment() {
         let mut asked = ApiScene::new(store, 3).await;
         asked.execute("UPDATE channels SET remind_every = 120000").await;
         let cart = asked.failing("cart", json!({})).await;
-        assert_eq!(asked.after(0).await, ["hook opened cart"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened cart"]);
         let mut others = Vec::new();
         for name in ["login", "shop", "blog", "docs"] {
             others.push(asked.failing(name, json!({})).await);
         }
-        assert_eq!(asked.after(0).await, NOTHING);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
         assert_eq!(asked.after(MINUTE).await, ["hook widened cart"]);
         let expected = "[DOWN] 5 monitors on the host edge.example: login, shop, blog and 2 more";
         assert_eq!(asked.last_message().await.headline, expected);
 
         asked.scene.see(&[&[cart], &others[1..]].concat(), &[]).await;
-        assert_eq!(asked.after(0).await, NOTHING);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
         assert_eq!(asked.after(2 * MINUTE).await, ["hook reminder login"]);
         let expected = "[STILL DOWN] 1 of 5 monitors on the host edge.example: login";
         assert_eq!(asked.last_message().await.headline, expected);
@@ -79,7 +93,7 @@ async fn headline_names_only_members_whose_end_the_channel_gets() {
         let mut asked = crate::follow_ups::escalating(store).await;
         asked.failing("cart", json!({})).await;
         asked.failing("shop", json!({})).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         let lead = asked.scene.incident("cart").await.id;
         asked.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
         let search = asked.failing("search", json!({})).await;
@@ -89,7 +103,7 @@ async fn headline_names_only_members_whose_end_the_channel_gets() {
         assert_eq!(asked.after(10 * MINUTE).await, ["lead opened search"]);
         assert_eq!(asked.last_message().await.headline, format!("{title}: search and 2 more"));
         asked.scene.see(&[search], &[]).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         assert_eq!(asked.after(2 * MINUTE).await, ["lead resolved search"]);
     })
     .await;
@@ -101,7 +115,7 @@ async fn flapping_member_that_is_up_is_not_called_down() {
         let mut asked = ApiScene::new(store, 3).await;
         let cart = asked.failing("cart", json!({})).await;
         let shop = asked.failing("shop", json!({ "policy": { "flap": { "changes": 2 } } })).await;
-        asked.after(0).await;
+        asked.after(TimeDelta::ZERO).await;
         asked.scene.see(&[shop], &[0]).await;
         asked.scene.see(&[cart, shop], &[]).await;
         assert_eq!(asked.after(MINUTE).await, NOTHING);
@@ -127,12 +141,12 @@ async fn member_that_recovers_before_its_message_is_named() {
         let mut asked = ApiScene::new(store, 3).await;
         asked.failing("cart", json!({})).await;
         asked.failing("shop", json!({})).await;
-        assert_eq!(asked.after(0).await, ["hook opened cart"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened cart"]);
         let login = asked.failing("login", json!({})).await;
-        assert_eq!(asked.after(0).await, NOTHING);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
         asked.scene.see(&[login], &[]).await;
-        assert_eq!(asked.after(20_000).await, NOTHING);
-        assert_eq!(asked.after(40_000).await, ["hook widened cart"]);
+        assert_eq!(asked.after(TimeDelta::from_secs(20)).await, NOTHING);
+        assert_eq!(asked.after(TimeDelta::from_secs(40)).await, ["hook widened cart"]);
         let lead = asked.last_message().await.lead;
         assert!(lead.starts_with("login was down too for a while. 2 of 3 monitors"), "{lead}");
     })
@@ -158,7 +172,7 @@ async fn group_widens_once_for_all_its_members() {
             (&all[..1], &[0, 1], &["hook widened a"]),
         ] {
             asked.scene.see(monitors, regions).await;
-            assert_eq!(asked.after(0).await, expected, "{regions:?}");
+            assert_eq!(asked.after(TimeDelta::ZERO).await, expected, "{regions:?}");
         }
     })
     .await;
@@ -172,10 +186,10 @@ async fn raised_severity_notifies_its_route_and_needs_a_new_acknowledgement() {
         let route = json!({ "name": "critical", "match": { "severity": ["critical"] }, "channels": ["pager"] });
         asked.post("routes", route).await;
         let shop = asked.failing("shop", json!({ "notify": ["hook"], "labels": { "severity": "warning" } })).await;
-        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
         asked.acknowledge(asked.scene.incident("shop").await.id).await;
         asked.edit(shop, |spec| spec.labels.clear()).await;
-        assert_eq!(asked.after(0).await, ["hook widened shop", "pager opened shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook widened shop", "pager opened shop"]);
         let incident = asked.scene.incident("shop").await;
         assert_eq!((incident.state, incident.severity.as_str()), (IncidentState::Open, "critical"));
         asked.acknowledge(incident.id).await;
@@ -193,15 +207,15 @@ async fn end_of_a_parent_leaves_out_children_that_still_fail() {
         let db = asked.scene.monitor("db", "db.example", json!({})).await;
         let shop = asked.failing("shop", json!({ "depends_on": ["db"] })).await;
         asked.scene.see(&[db], EVERYWHERE).await;
-        assert_eq!(asked.after(0).await, ["hook opened db"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened db"]);
         assert_eq!(asked.after(10 * MINUTE).await, NOTHING);
         asked.scene.see(&[db], &[]).await;
-        assert_eq!(asked.after(0).await, ["hook resolved db"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved db"]);
         let end = asked.last_message().await;
         assert!(end.members.is_empty() && end.lead.starts_with("db is up again"), "{end:?}");
-        asked.scene.move_back(10_000).await;
+        asked.scene.move_back(TimeDelta::from_secs(10)).await;
         asked.scene.see(&[shop], EVERYWHERE).await;
-        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
     })
     .await;
 }
@@ -223,7 +237,7 @@ async fn disabled_channel_is_not_notified_and_catches_up() {
         assert_eq!(asked.get("channels/coverage").await["warning"], warning);
 
         asked.execute("UPDATE channels SET state = 'active', state_reason = NULL").await;
-        hyperverge_control_scheduler::channels::round(&asked.scene.fixture.shared, id).await.unwrap();
+        hyperverge_control_scheduler::channels::round(&asked.scene.fixture.shared, ProcessId::max()).await.unwrap();
         assert_eq!(asked.get("deliveries").await["items"][0]["state"], "pending");
         assert_eq!(asked.get("channels/coverage").await["uncovered_count"], 0);
         asked.scene.deliver().await;
@@ -242,7 +256,7 @@ async fn alerts_of_an_older_version_are_not_sent_again_and_end_under_their_key()
             .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
             .await;
         let all = [asked.failing("a", json!({})).await, asked.failing("b", json!({})).await];
-        assert_eq!(asked.after(0).await, ["hook opened a"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened a"]);
         for sql in [
             "DELETE FROM alert_members",
             "DELETE FROM alert_marks",
@@ -253,7 +267,7 @@ async fn alerts_of_an_older_version_are_not_sent_again_and_end_under_their_key()
         assert_eq!(asked.after(5 * MINUTE).await, NOTHING);
         assert_eq!(asked.after(5 * MINUTE).await, ["boss opened a"]);
         asked.scene.see(&all, &[]).await;
-        assert_eq!(asked.after(0).await, ["hook resolved a", "boss resolved a"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved a", "boss resolved a"]);
         let outbox = asked.scene.outbox().await;
         assert!(outbox.iter().all(|(_, it)| it.incident_id == outbox[0].1.incident_id));
     })
@@ -268,7 +282,7 @@ async fn parent_counts_monitors_that_depend_on_it_through_others() {
         asked.failing("api", json!({ "depends_on": ["net"] })).await;
         asked.failing("ui", json!({ "depends_on": ["api"] })).await;
         asked.scene.see(&[net], EVERYWHERE).await;
-        assert_eq!(asked.after(0).await, ["hook opened net"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened net"]);
         let expected = "[DOWN] net and 2 monitors that depend on it";
         assert_eq!(asked.last_message().await.headline, expected);
     })
@@ -281,22 +295,22 @@ async fn reminder_after_our_absence_waits_for_a_failed_check() {
         let mut asked = ApiScene::new(store, 3).await;
         asked.execute("UPDATE channels SET remind_every = 120000").await;
         let shop = asked.failing("shop", json!({})).await;
-        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
         asked.scene.time_passes(2 * MINUTE).await;
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();
         tx.execute("DELETE FROM presence", params![]).await.unwrap();
-        for at in [now - 2 * MINUTE, now - 1] {
+        for at in [now - 2 * MINUTE, now - TimeDelta::from_millis(1)] {
             presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
         }
         // However long the test takes, the gateway runs.
         let sql = "UPDATE presence SET heard_at = heard_at + 600000 WHERE since = $1";
-        tx.execute(sql, params![now - 1]).await.unwrap();
+        tx.execute(sql, params![now - TimeDelta::from_millis(1)]).await.unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(asked.after(0).await, NOTHING);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
         asked.scene.see(&[shop], EVERYWHERE).await;
         asked.execute("UPDATE alert_marks SET due_at = 1").await;
-        assert_eq!(asked.after(0).await, ["hook reminder shop"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook reminder shop"]);
     })
     .await;
 }
@@ -307,10 +321,10 @@ async fn late_message_of_a_group_has_the_state_of_a_member_that_fails() {
         let mut asked = ApiScene::new(store, 3).await;
         let members =
             [asked.failing("cart", json!({})).await, asked.failing("login", json!({})).await];
-        assert_eq!(asked.after(0).await, ["hook opened cart"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened cart"]);
         for (member, state) in members.into_iter().zip(["open", "resolved"]) {
             asked.scene.see(&[member], &[]).await;
-            asked.after(0).await;
+            asked.after(TimeDelta::ZERO).await;
             let mut tx = asked.scene.begin().await;
             let first =
                 tx.fetch_optional("SELECT id FROM deliveries WHERE kind = 'opened'", params![]);

@@ -1,10 +1,12 @@
 //! What the correlator and the liveness task store of their decisions decides the
 //! same again, asked through `explain`.
 
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{IncidentId, MonitorId};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::liveness::{Cursor, round};
 use hyperverge_control_store::history::{self, Span};
 use hyperverge_control_store::{Store, params};
@@ -12,7 +14,6 @@ use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 /// A scene, and somebody who asks why.
 pub(crate) struct ApiScene {
@@ -44,7 +45,7 @@ impl ApiScene {
         self.app.call(method, &path, &self.token, Value::Null).await.expect(status).text
     }
 
-    pub(crate) async fn explain(&self, incident: Uuid) -> Value {
+    pub(crate) async fn explain(&self, incident: IncidentId) -> Value {
         self.get(&format!("incidents/{incident}/explain")).await
     }
 
@@ -55,7 +56,7 @@ impl ApiScene {
     }
 
     /// A backtest takes these as the notifications that were really sent.
-    async fn assert_history_has_notifications(&self, monitors: [Uuid; 2]) {
+    async fn assert_history_has_notifications(&self, monitors: [MonitorId; 2]) {
         let opened = self.scene.incident("two").await.opened_at;
         for monitor in monitors {
             let now = self.scene.fixture.shared.store.now().await.unwrap();
@@ -76,7 +77,7 @@ impl ApiScene {
     }
 
     /// What was explained of one group while it was there is in both explanations.
-    async fn tells_of_the_group(&self, [one, two, three]: [Uuid; 3]) {
+    async fn tells_of_the_group(&self, [one, two, three]: [MonitorId; 3]) {
         let id = async |name: &str| self.scene.incident(name).await.id;
         let (lead, late) = (id("one").await, id("three").await);
         let reported = self.explain(late).await;
@@ -113,11 +114,11 @@ impl ApiScene {
 
         self.assert_history_has_notifications([two, three]).await;
         let over = self.scene.incident("two").await.resolved_at.unwrap();
-        let asked = async |monitor: Uuid, at: i64| {
+        let asked = async |monitor: MonitorId, at: Timestamp| {
             let at = self::at(at);
             self.get(&format!("monitors/{monitor}/explain?at={}", at.as_str().unwrap())).await
         };
-        let then = asked(two, over - 1).await;
+        let then = asked(two, over - TimeDelta::from_millis(1)).await;
         assert_eq!(then["group"]["lead"]["name"], "one");
         let said = then["summary"].as_str().unwrap();
         assert!(said.contains("with one, which leads its group"), "{said}");
@@ -134,7 +135,10 @@ impl ApiScene {
         let sql = "UPDATE incidents SET group_id = NULL WHERE subject_id = $1";
         tx.execute(sql, params![two.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(asked(two, over - 1).await["group"]["lead"]["name"], "one");
+        assert_eq!(
+            asked(two, over - TimeDelta::from_millis(1)).await["group"]["lead"]["name"],
+            "one"
+        );
     }
 
     /// Every decision about everything is made again; how many of each kind there are,
@@ -171,8 +175,8 @@ fn says(said: &[String], words: &str) {
     assert!(said.iter().any(|line| line.contains(words)), "{words:?} is not said: {said:#?}");
 }
 
-pub(crate) fn at(ms: i64) -> Value {
-    serde_json::to_value(Timestamp(ms)).unwrap()
+pub(crate) fn at(ms: Timestamp) -> Value {
+    serde_json::to_value(ApiTimestamp::from(ms)).unwrap()
 }
 
 fn any() -> Value {
@@ -296,12 +300,12 @@ async fn silences_and_maintenance_windows() {
         let moved = asked.scene.monitor("moved", "moved.example", json!({})).await;
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();
-        let ends_at = at(now + 3_600_000);
+        let ends_at = at(now + TimeDelta::from_hours(1));
         drop(tx);
         let silence = json!({ "comment": "we know", "ends_at": ends_at,
             "matchers": { "monitors": ["noisy"] } });
         let silence = asked.post("silences", silence).await;
-        let window = json!({ "name": "move", "starts_at": at(now - 1_000),
+        let window = json!({ "name": "move", "starts_at": at(now - TimeDelta::from_secs(1)),
             "ends_at": ends_at, "matchers": { "monitors": ["moved"] } });
         let window = asked.post("maintenance-windows", window).await;
         asked.scene.see(&[noisy, moved], &[0]).await;
@@ -441,18 +445,18 @@ async fn a_region_that_falls_silent_and_is_heard_again() {
         let mut asked = ApiScene::new(store, 1).await;
         let shared = asked.scene.fixture.shared.clone();
         let holder = clock::new_id();
-        let heard = async |ago: i64| {
+        let heard = async |ago: TimeDelta| {
             let mut tx = shared.store.begin().await.unwrap();
             let now = tx.now().await.unwrap();
             let sql = "UPDATE agents SET last_heartbeat_at = $1";
             tx.execute(sql, params![now - ago]).await.unwrap();
             tx.commit().await.unwrap();
         };
-        asked.scene.fixture.listened(61_000, 0).await;
-        heard(65_000).await;
+        asked.scene.fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        heard(TimeDelta::from_secs(65)).await;
         let mut patient = Cursor::default();
         round(&shared, holder, &mut patient).await.unwrap();
-        heard(0).await;
+        heard(TimeDelta::ZERO).await;
         round(&shared, holder, &mut patient).await.unwrap();
         asked.settle().await;
         let said = asked.all_the_same().await;

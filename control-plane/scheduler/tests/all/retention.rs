@@ -4,6 +4,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::retention;
 use hyperverge_control_store::confirmations::{self, NewConfirmation, SkippedConfirmation};
 use hyperverge_control_store::suppressions::{
@@ -13,7 +14,7 @@ use hyperverge_control_store::{Table, agents, params, presence};
 use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// Each with the days that it is kept: as long as results, and as long as uptime.
 const BOTH: [(&Table<StoredSuppression>, SuppressionKind, i64); 2] = [
     (&SILENCES, SuppressionKind::Silence, 90),
@@ -107,7 +108,7 @@ async fn confirmations_are_deleted_with_their_results() {
                 host: "example.com".into(),
                 failures: 2,
                 asked_at,
-                expires_at: asked_at + 60_000,
+                expires_at: asked_at + TimeDelta::from_mins(1),
             };
             confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
         }
@@ -133,7 +134,9 @@ async fn what_explains_results_goes_with_them() {
             let agents = vec![format!("agent {age}")];
             let lost =
                 "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, $2, $3)";
-            tx.execute(lost, params![organisation, &agents[0], at - 1]).await.unwrap();
+            tx.execute(lost, params![organisation, &agents[0], at - TimeDelta::from_millis(1)])
+                .await
+                .unwrap();
             agents::regain_trust(&mut tx, organisation, agents, at).await.unwrap();
             let (monitor_id, region_id) = (clock::new_id(), clock::new_id());
             let (agent_id, reason) = ("it".to_owned(), SkipReason::Rested);

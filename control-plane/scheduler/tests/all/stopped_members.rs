@@ -3,6 +3,7 @@
 use crate::replay::ApiScene;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::notification::{Circumstances, compose};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::monitors;
 use hyperverge_test_servers::back_ends::on_both;
@@ -17,7 +18,7 @@ async fn end_of_group_reports_no_recovery_of_stopped_members() {
             ids.push(asked.scene.monitor(name, "edge.example", json!({})).await);
         }
         asked.scene.see(&ids, &[0]).await;
-        assert_eq!(asked.after(0).await, ["hook opened one"]);
+        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened one"]);
         asked.scene.see(&ids[..1], &[]).await;
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();
@@ -26,7 +27,7 @@ async fn end_of_group_reports_no_recovery_of_stopped_members() {
             evaluation::end(&mut tx, organisation, id, &spec, ending, now).await.unwrap();
         }
         tx.commit().await.unwrap();
-        assert_eq!(asked.after(60_000).await, ["hook resolved one"]);
+        assert_eq!(asked.after(TimeDelta::from_mins(1)).await, ["hook resolved one"]);
 
         let (_, notice) = asked.scene.outbox().await.pop().unwrap();
         let on_time = Circumstances { made_at: now, now, replayed: false, standing: None };

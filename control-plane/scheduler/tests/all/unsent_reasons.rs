@@ -3,12 +3,13 @@
 use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Scope;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::route::{Match, Route};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::params;
 use hyperverge_control_store::routes::{ROUTES, StoredRoute};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 impl ApiScene {
     /// Sends what one region alone sees to a channel of its own.
@@ -23,7 +24,13 @@ impl ApiScene {
             hours: Vec::new(),
         };
         let (id, revision) = (clock::new_id(), 1);
-        let route = StoredRoute { id, route, revision, created_at: 0, updated_at: 0 };
+        let route = StoredRoute {
+            id,
+            route,
+            revision,
+            created_at: Timestamp::UNIX_EPOCH,
+            updated_at: Timestamp::UNIX_EPOCH,
+        };
         let mut tx = self.scene.begin().await;
         ROUTES.insert(&mut tx, self.scene.organisation(), &route).await.unwrap();
         tx.commit().await.unwrap();
@@ -34,12 +41,12 @@ impl ApiScene {
         let mut tx = self.scene.begin().await;
         let now = tx.now().await.unwrap();
         let sql = "UPDATE page_intents SET due_at = $1 WHERE settled_at IS NULL";
-        tx.execute(sql, params![now + 3_600_000]).await.unwrap();
+        tx.execute(sql, params![now + TimeDelta::from_hours(1)]).await.unwrap();
         tx.commit().await.unwrap();
     }
 
     /// The explanation of now, and its sentence.
-    async fn now(&self, monitor: Uuid) -> (Value, String) {
+    async fn now(&self, monitor: MonitorId) -> (Value, String) {
         let reported = self.get(&format!("monitors/{monitor}/explain")).await;
         let said = reported["summary"].as_str().unwrap().to_owned();
         (reported, said)
@@ -82,7 +89,7 @@ async fn low_priority_notification_is_no_alert() {
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();
         drop(tx);
-        let silence = json!({ "comment": "we know", "ends_at": at(now + 3_600_000),
+        let silence = json!({ "comment": "we know", "ends_at": at(now + TimeDelta::from_hours(1)),
             "matchers": { "monitors": ["shop"] } });
         asked.post("silences", silence).await;
         asked.scene.see(&[shop], &[0, 1]).await;

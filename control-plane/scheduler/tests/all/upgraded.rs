@@ -1,6 +1,7 @@
 //! After the upgrade to a version that notifies of more: what was so before is one notification.
 
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{Dialect, params};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
@@ -35,7 +36,7 @@ async fn what_was_degraded_before_the_upgrade_is_one_notification() {
         assert_eq!(tx.execute(rearm(dialect), params![]).await.unwrap(), 3);
         let upgraded = "UPDATE upgrades SET at = $1";
         let now = tx.now().await.unwrap();
-        tx.execute(upgraded, params![now - 60_000]).await.unwrap();
+        tx.execute(upgraded, params![now - TimeDelta::from_mins(1)]).await.unwrap();
         tx.commit().await.unwrap();
 
         scene.round().await;

@@ -1,6 +1,7 @@
 //! An agent's own trouble is one incident about it, and nobody's page.
 
 use hyperverge_control_core::correlation::{RegionState, StateRow};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::notification::route::Match;
 use hyperverge_control_core::subject::SubjectKind;
@@ -11,7 +12,6 @@ use hyperverge_control_store::{intents, params, states};
 use hyperverge_test_fixtures::scene::{Scene, failed};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use uuid::Uuid;
 
 #[tokio::test]
 async fn what_one_agent_alone_fails_is_about_the_agent() {
@@ -75,7 +75,7 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
 
 /// Five unrelated monitors for each of which one vote is enough, all failed by the agent
 /// of the second of three regions, which loses its vote for it.
-async fn distrusted(scene: &mut Scene) -> Vec<Uuid> {
+async fn distrusted(scene: &mut Scene) -> Vec<MonitorId> {
     let mut all = Vec::new();
     for number in 0..5 {
         let any = json!({ "policy": { "quorum": "any" } });
@@ -140,7 +140,7 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         let mut ingest = scene.begin().await;
         states::lock(&mut ingest, organisation, vec![all[0]]).await.unwrap();
         let now = ingest.now().await.unwrap();
-        let newer = StateRow { newest_slot: now / 60_000 + 7, ..failed(now, "status") };
+        let newer = StateRow { newest_slot: now.as_millis() / 60_000 + 7, ..failed(now, "status") };
         states::put_row(&mut ingest, organisation, all[0], region, &newer).await.unwrap();
         let shared = scene.fixture.shared.clone();
         let mut correlator = std::mem::replace(&mut scene.correlator, Correlator::new(shared.run));

@@ -178,6 +178,7 @@ mod tests {
     use super::*;
     use base64::Engine;
     use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+    use hyperverge_control_core::time::TimeDelta;
     use uuid::Uuid;
 
     fn tokens(seed: u8) -> AccessTokens {
@@ -188,7 +189,16 @@ mod tests {
 
     fn issue(tokens: &AccessTokens, now_ms: Timestamp) -> String {
         let id = Uuid::from_u128(7);
-        tokens.issue(id, id, Role::Editor, 3, id, now_ms).expect("issues")
+        tokens
+            .issue(
+                OrganisationId::from_uuid(id),
+                UserId::from_uuid(id),
+                Role::Editor,
+                3,
+                SessionId::from_uuid(id),
+                now_ms,
+            )
+            .expect("issues")
     }
 
     #[test]
@@ -203,7 +213,8 @@ mod tests {
     #[test]
     fn an_old_token_has_expired() {
         let tokens = tokens(1);
-        let old = issue(&tokens, hyperverge_control_base::clock::wall_ms() - 16 * 60_000);
+        let old =
+            issue(&tokens, hyperverge_control_base::clock::wall_ms() - TimeDelta::from_mins(16));
         assert!(matches!(tokens.read(&old), Err(AccessError::Expired)));
     }
 

@@ -123,10 +123,14 @@ mod tests {
     #[test]
     fn pass_ends_at_its_time_and_with_its_password() {
         let keys = Keys::generate(&mut clock::rng());
-        let [one, other] = ["a", "b"].map(|hash| PagePassword { hash: hash.into(), set_at: 0 });
-        let text = pass(&keys, &one, 7);
-        assert!(is_pass(&keys, &one, &text, 6));
-        assert!(!is_pass(&keys, &one, &text, 7) && !is_pass(&keys, &other, &text, 6));
-        assert!(!is_pass(&keys, &one, "", 0));
+        let [one, other] = ["a", "b"]
+            .map(|hash| PagePassword { hash: hash.into(), set_at: Timestamp::UNIX_EPOCH });
+        let text = pass(&keys, &one, Timestamp::from_millis(7));
+        assert!(is_pass(&keys, &one, &text, Timestamp::from_millis(6)));
+        assert!(
+            !is_pass(&keys, &one, &text, Timestamp::from_millis(7))
+                && !is_pass(&keys, &other, &text, Timestamp::from_millis(6))
+        );
+        assert!(!is_pass(&keys, &one, "", Timestamp::UNIX_EPOCH));
     }
 }

@@ -304,7 +304,7 @@ mod tests {
         let asked = |text: &str| {
             let mut headers = http::HeaderMap::new();
             headers.insert(http::header::RETRY_AFTER, text.parse().unwrap());
-            retry_after(&headers, 1_445_412_480_000)
+            retry_after(&headers, Timestamp::from_millis(1_445_412_480_000))
         };
         assert_eq!(asked("120"), Some(Duration::from_secs(120)));
         assert_eq!(asked("Wed, 21 Oct 2015 07:28:30 GMT"), Some(Duration::from_secs(30)));

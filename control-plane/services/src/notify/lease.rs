@@ -82,10 +82,13 @@ mod tests {
     fn pauses_extend_the_leases_of_others_once_a_minute() {
         let mut pauses = DatabasePauses::default();
         let spans = [0, 1_000, 21_000, 30_000, 90_000].map(|now| {
-            pauses.handle_answer(now, Duration::from_secs(5));
+            pauses.handle_answer(Timestamp::from_millis(now), Duration::from_secs(5));
             pauses.to_extend.clone().map(|span| (span, pauses.is_only_own))
         });
         let extended = [(1_000..26_000, false), (1_000..35_000, true), (1_000..95_000, false)];
+        let extended = extended.map(|(span, is_only_own)| {
+            (Timestamp::from_millis(span.start)..Timestamp::from_millis(span.end), is_only_own)
+        });
         assert_eq!((&spans[..2], &spans[2..]), (&[None, None][..], &extended.map(Some)[..]));
     }
 }

@@ -3,10 +3,12 @@
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::{Secret, Settings};
+use hyperverge_control_core::ids::{ChannelId, DeliveryId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{
     ChannelConfig, DeliveryState, EmailConfig, Notice, NoticeKind, NoticeRegion, NoticeSubject,
     SlackWebhookConfig, WebhookConfig,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::notify::{Notifier, Pace, Senders, SigningSecret};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::channel_secrets::conceal;
@@ -20,7 +22,6 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// Short enough for a test, long enough for a busy machine.
 pub(crate) const QUICK: Pace = Pace {
@@ -33,7 +34,7 @@ pub(crate) const QUICK: Pace = Pace {
 
 pub(crate) struct Stage {
     pub(crate) shared: Arc<Shared>,
-    pub(crate) organisation: Uuid,
+    pub(crate) organisation: OrganisationId,
     _dir: Option<TempDir>,
 }
 
@@ -100,7 +101,7 @@ impl Stage {
     }
 
     /// A webhook channel and its secret as its owner sees it.
-    pub(crate) async fn webhook(&self, url: &str) -> (Uuid, String) {
+    pub(crate) async fn webhook(&self, url: &str) -> (ChannelId, String) {
         let id = clock::new_id();
         let secret = SigningSecret::generate(&mut clock::rng());
         let sealed = secret.seal(&self.shared.keys, self.organisation, id);
@@ -109,21 +110,21 @@ impl Stage {
         (id, secret.reveal())
     }
 
-    pub(crate) async fn email(&self, to: &[&str]) -> Uuid {
+    pub(crate) async fn email(&self, to: &[&str]) -> ChannelId {
         let id = clock::new_id();
         let to = to.iter().map(|address| (*address).to_owned()).collect();
         self.insert_channel(id, ChannelConfig::Email(EmailConfig { to }), None).await;
         id
     }
 
-    pub(crate) async fn slack_webhook(&self, url: &str) -> Uuid {
+    pub(crate) async fn slack_webhook(&self, url: &str) -> ChannelId {
         let id = clock::new_id();
         let config = SlackWebhookConfig { url: url.to_owned() };
         self.insert_channel(id, ChannelConfig::SlackWebhook(config), None).await;
         id
     }
 
-    pub(crate) async fn configured(&self, config: ChannelConfig) -> Uuid {
+    pub(crate) async fn configured(&self, config: ChannelConfig) -> ChannelId {
         let id = clock::new_id();
         let secret = SigningSecret::generate(&mut clock::rng());
         let sealed = secret.seal(&self.shared.keys, self.organisation, id);
@@ -132,13 +133,13 @@ impl Stage {
         id
     }
 
-    async fn insert_channel(&self, id: Uuid, config: ChannelConfig, sealed: Option<Vec<u8>>) {
+    async fn insert_channel(&self, id: ChannelId, config: ChannelConfig, sealed: Option<Vec<u8>>) {
         let (config, sealed_config) =
             conceal(&self.shared.keys, self.organisation, id, &config).unwrap();
         let channel = Channel {
             organisation_id: self.organisation,
             id,
-            name: format!("channel-{}", id.simple()),
+            name: format!("channel-{}", id.as_uuid().simple()),
             config,
             sealed_config,
             sealed_secret: sealed,
@@ -148,7 +149,7 @@ impl Stage {
             disabled: None,
             failing_since: None,
             revision: 1,
-            created_at: 0,
+            created_at: Timestamp::UNIX_EPOCH,
             remind_every: None,
             time_zone: None,
         };
@@ -157,22 +158,22 @@ impl Stage {
         tx.commit().await.unwrap();
     }
 
-    pub(crate) async fn channel(&self, id: Uuid) -> Channel {
+    pub(crate) async fn channel(&self, id: ChannelId) -> Channel {
         let mut tx = self.shared.store.read().await.unwrap();
         channels::get(&mut tx, self.organisation, id).await.unwrap().unwrap()
     }
 
     /// Puts a notice in the outbox for every recipient of a channel; the deliveries' ids.
-    pub(crate) async fn tell(&self, channel: Uuid, notice: &Notice) -> Vec<Uuid> {
+    pub(crate) async fn tell(&self, channel: ChannelId, notice: &Notice) -> Vec<DeliveryId> {
         self.put(channel, notice, false).await
     }
 
     /// The same as the correlator does it for people, who get summaries of many.
-    pub(crate) async fn tell_people(&self, channel: Uuid, notice: &Notice) {
+    pub(crate) async fn tell_people(&self, channel: ChannelId, notice: &Notice) {
         self.put(channel, notice, true).await;
     }
 
-    async fn put(&self, channel: Uuid, notice: &Notice, paced: bool) -> Vec<Uuid> {
+    async fn put(&self, channel: ChannelId, notice: &Notice, paced: bool) -> Vec<DeliveryId> {
         let recipients = self.channel(channel).await.config.recipients();
         let mut ids = Vec::new();
         let mut tx = self.shared.store.begin().await.unwrap();
@@ -199,17 +200,21 @@ impl Stage {
     }
 
     /// The same for a channel with one recipient.
-    pub(crate) async fn tell_one(&self, channel: Uuid, notice: &Notice) -> Uuid {
+    pub(crate) async fn tell_one(&self, channel: ChannelId, notice: &Notice) -> DeliveryId {
         self.tell(channel, notice).await[0]
     }
 
-    pub(crate) async fn delivery(&self, id: Uuid) -> Delivery {
+    pub(crate) async fn delivery(&self, id: DeliveryId) -> Delivery {
         let mut tx = self.shared.store.read().await.unwrap();
         deliveries::get(&mut tx, self.organisation, id).await.unwrap().unwrap()
     }
 
     /// Waits until the delivery is as asked, and returns it.
-    pub(crate) async fn until(&self, id: Uuid, reached: impl Fn(&Delivery) -> bool) -> Delivery {
+    pub(crate) async fn until(
+        &self,
+        id: DeliveryId,
+        reached: impl Fn(&Delivery) -> bool,
+    ) -> Delivery {
         wait_for(async || Some(self.delivery(id).await).filter(&reached)).await
     }
 
@@ -233,7 +238,7 @@ impl Stage {
     }
 
     /// Until when a notifier holds the delivery, ms.
-    pub(crate) async fn lease(&self, id: Uuid) -> Option<i64> {
+    pub(crate) async fn lease(&self, id: DeliveryId) -> Option<Timestamp> {
         let mut tx = self.shared.store.read().await.unwrap();
         let sql = "SELECT lease_until FROM deliveries WHERE id = $1";
         tx.fetch_optional(sql, params![id]).await.unwrap().unwrap().get("lease_until").unwrap()
@@ -258,11 +263,11 @@ pub(crate) async fn wait_for<T, F: AsyncFnMut() -> Option<T>>(mut condition: F) 
     }
 }
 
-pub(crate) fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Notice {
+pub(crate) fn notice(incident: IncidentId, event_number: i64, kind: NoticeKind) -> Notice {
     let region = |name: &str| NoticeRegion {
         region: name.into(),
         state: if kind == NoticeKind::Resolved { "up" } else { "down" }.into(),
-        since_ms: Some(1_767_323_045_000),
+        since_ms: Some(Timestamp::from_millis(1_767_323_045_000)),
         reason: (kind != NoticeKind::Resolved).then(|| "connect_refused".into()),
         message: None,
         failure: None,
@@ -283,9 +288,10 @@ pub(crate) fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Not
         summary: "checkout-api is down everywhere".into(),
         cause: Some("connect_refused".into()),
         regions: vec![region("eu-west"), region("us-east"), region("ap-south")],
-        started_at_ms: 1_767_323_045_000,
-        opened_at_ms: 1_767_323_050_000,
-        resolved_at_ms: (kind == NoticeKind::Resolved).then_some(1_767_323_770_000),
+        started_at_ms: Timestamp::from_millis(1_767_323_045_000),
+        opened_at_ms: Timestamp::from_millis(1_767_323_050_000),
+        resolved_at_ms: (kind == NoticeKind::Resolved)
+            .then_some(Timestamp::from_millis(1_767_323_770_000)),
         recovered_at_ms: None,
         end: None,
         title: None,
@@ -304,19 +310,19 @@ pub(crate) fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Not
     }
 }
 
-pub(crate) fn opened(incident: Uuid) -> Notice {
+pub(crate) fn opened(incident: IncidentId) -> Notice {
     notice(incident, 1, NoticeKind::Opened)
 }
 
-pub(crate) fn resolved(incident: Uuid) -> Notice {
+pub(crate) fn resolved(incident: IncidentId) -> Notice {
     notice(incident, 2, NoticeKind::Resolved)
 }
 
-pub(crate) fn widened(incident: Uuid) -> Notice {
+pub(crate) fn widened(incident: IncidentId) -> Notice {
     notice(incident, 2, NoticeKind::Widened)
 }
 
-pub(crate) async fn deliver(stage: &Stage, channel: Uuid, notice: &Notice) {
+pub(crate) async fn deliver(stage: &Stage, channel: ChannelId, notice: &Notice) {
     let id = stage.tell_one(channel, notice).await;
     let tried =
         stage.until(id, |it| it.state == DeliveryState::Delivered || it.last_error.is_some()).await;

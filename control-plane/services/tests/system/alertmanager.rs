@@ -2,9 +2,11 @@
 
 use crate::support::stage::{QUICK, Stage, notice, wait_for};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::notify::remind;
 use hyperverge_control_store::{deliveries, organisations, params};
 use hyperverge_ports::ReservedPort;
@@ -13,7 +15,6 @@ use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
-use uuid::Uuid;
 
 const CONFIG: &str = "route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n";
 
@@ -66,12 +67,14 @@ impl Alertmanager {
 }
 
 /// Reminders are about incidents that are stored.
-async fn store_incident(stage: &Stage, id: Uuid) {
+async fn store_incident(stage: &Stage, id: IncidentId) {
     const SQL: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
             state, verdict, scope, severity, summary, regions, started_at, opened_at, last_event, paged)
         VALUES ($1, $2, 'monitor', '1', 'checkout-api', 'open', 'down', 'global', 'critical', 'x', '[]', 1, 1, 1, TRUE)";
     let mut tx = stage.shared.store.begin().await.unwrap();
-    organisations::insert(&mut tx, stage.organisation, "acme", 1).await.unwrap();
+    organisations::insert(&mut tx, stage.organisation, "acme", Timestamp::from_millis(1))
+        .await
+        .unwrap();
     tx.execute(SQL, params![stage.organisation, id]).await.unwrap();
     tx.commit().await.unwrap();
 }
@@ -116,7 +119,10 @@ async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
     tx.execute("UPDATE incidents SET state = 'resolved', resolved_at = 2", params![])
         .await
         .unwrap();
-    let repeated = deliveries::references(&mut tx, stage.organisation, channel, 0).await.unwrap();
+    let repeated =
+        deliveries::references(&mut tx, stage.organisation, channel, Timestamp::UNIX_EPOCH)
+            .await
+            .unwrap();
     assert!(repeated.is_empty(), "a repetition could overtake the end");
     tx.commit().await.unwrap();
 

@@ -5,6 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::notification::limits::PERMANENT_ATTEMPTS;
 use hyperverge_control_core::notification::{ChannelConfig, DeliveryState, EmailConfig};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::{Pace, send_test};
 use hyperverge_control_store::channels;
 use hyperverge_test_servers::python::{self, SmtpServer};
@@ -173,8 +174,10 @@ async fn a_server_that_takes_its_time_gets_one_copy() {
     server.next().await;
     let first = stage.lease(id).await;
     // Another process would have taken it over by then.
-    wait_for(async || (stage.lease(id).await > first.map(|until| until + 3_000)).then_some(()))
-        .await;
+    wait_for(async || {
+        (stage.lease(id).await > first.map(|until| until + TimeDelta::from_secs(3))).then_some(())
+    })
+    .await;
     server.go_on().await;
     let delivered = stage.until(id, |d| d.state == DeliveryState::Delivered).await;
     assert_eq!(delivered.attempts, 1);

@@ -3,6 +3,7 @@
 use crate::support::stage::{QUICK, Stage, opened, resolved};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::DeliveryState;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::{renew_keys, send_test};
 use hyperverge_control_store::channels;
 use hyperverge_test_servers::python;
@@ -102,7 +103,7 @@ async fn old_and_new_secrets_are_good_until_the_old_one_ends() {
     let receiver = Receiver::start([]).await;
     let (id, first) = stage.webhook(&receiver.url()).await;
     let _running = stage.run(QUICK);
-    let renew = async |keep_ms: i64| {
+    let renew = async |keep_ms: TimeDelta| {
         let mut channel = stage.channel(id).await;
         let until = Some(clock::wall_ms() + keep_ms);
         let secret =
@@ -114,7 +115,7 @@ async fn old_and_new_secrets_are_good_until_the_old_one_ends() {
         stage.until(delivery, |d| d.state == DeliveryState::Delivered).await;
         (secret.reveal(), receiver.received().pop().unwrap(), channel.signing.public_key.unwrap())
     };
-    let (second, request, public_key) = renew(60_000).await;
+    let (second, request, public_key) = renew(TimeDelta::from_mins(1)).await;
     for secret in [&first, &second] {
         python::verify(secret, &request.headers, &request.body).await.unwrap();
     }
@@ -122,7 +123,7 @@ async fn old_and_new_secrets_are_good_until_the_old_one_ends() {
     let forged = request.body.replace("checkout-api", "checkout-apl");
     assert!(python::verify_asymmetric(&public_key, &request.headers, &forged).await.is_err());
 
-    let (third, request, _) = renew(-1).await;
+    let (third, request, _) = renew(TimeDelta::from_millis(-1)).await;
     python::verify(&third, &request.headers, &request.body).await.unwrap();
     assert!(python::verify(&second, &request.headers, &request.body).await.is_err());
 }

@@ -88,7 +88,7 @@ pub async fn open_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
-) -> Result<BTreeMap<MonitorId, IncidentId>, StoreError> {
+) -> Result<BTreeMap<IncidentId, MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, subject_id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND resolved_at IS NULL
             AND track <> 'certificate' AND subject_id ", texts "$2", "");

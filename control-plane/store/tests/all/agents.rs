@@ -1,7 +1,10 @@
 //! The life of an agent's rows.
 
+use crate::at;
 use crate::fleet::small_fleet;
 use hyperverge_control_base::clock::new_id;
+use hyperverge_control_core::ids::AgentSessionId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::agents::{self, AgentState, Batch, Hello, NewAgent};
 use hyperverge_test_servers::back_ends::on_both;
@@ -20,7 +23,7 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
             host_name: "other",
             version: "0.1.0",
         };
-        assert!(matches!(agents::enroll(&mut tx, &again, 5).await, Err(StoreError::Conflict)));
+        assert!(matches!(agents::enroll(&mut tx, &again, at(5)).await, Err(StoreError::Conflict)));
         drop(tx);
 
         let mut tx = store.begin().await.unwrap();
@@ -31,18 +34,23 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
                 version: "0.2.0",
                 host_name: "renamed",
                 capabilities: &["probe:http".to_owned()],
-                wall_skew_ms: -3,
+                wall_skew_ms: TimeDelta::from_millis(-3),
                 processes: Default::default(),
             };
-            assert!(agents::begin_session(&mut tx, organisation, id, &hello, 100).await.unwrap());
+            assert!(
+                agents::begin_session(&mut tx, organisation, id, &hello, at(100)).await.unwrap()
+            );
         }
-        assert!(!report(&mut tx, (id, old), Some(0), None, 200).await);
-        assert!(report(&mut tx, (id, new), Some(7), None, 300).await);
-        assert!(!report(&mut tx, (id, old), None, Some(1), 400).await);
-        assert!(report(&mut tx, (id, new), None, Some(9), 400).await);
+        assert!(!report(&mut tx, (id, old), Some(TimeDelta::ZERO), None, at(200)).await);
+        assert!(report(&mut tx, (id, new), Some(TimeDelta::from_millis(7)), None, at(300)).await);
+        assert!(!report(&mut tx, (id, old), None, Some(1), at(400)).await);
+        assert!(report(&mut tx, (id, new), None, Some(9), at(400)).await);
         let agent = agents::find(&mut tx, id).await.unwrap().unwrap();
         assert_eq!((agent.region.as_str(), agent.host_name.as_str()), ("region-0", "renamed"));
-        assert_eq!((agent.last_heartbeat_at, agent.wall_skew_ms), (Some(300), Some(7)));
+        assert_eq!(
+            (agent.last_heartbeat_at, agent.wall_skew_ms),
+            (Some(at(300)), Some(TimeDelta::from_millis(7)))
+        );
         assert_eq!((agent.accepted_version, agent.session_id), (Some(9), Some(new)));
         assert_eq!(agent.capabilities, ["probe:http"]);
         assert_eq!(agent.state, AgentState::Enrolled);
@@ -76,7 +84,7 @@ async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
             ]
         );
         let session_id = new_id();
-        assert!(!report(&mut tx, (revoked, session_id), Some(0), None, 1).await);
+        assert!(!report(&mut tx, (revoked, session_id), Some(TimeDelta::ZERO), None, at(1)).await);
         let agent = agents::find(&mut tx, revoked).await.unwrap().unwrap();
         assert_eq!(agent.state_reason.as_deref(), Some("why"));
     })
@@ -92,7 +100,8 @@ async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one()
         for (through, latest, moved) in
             [(10, 90, true), (10, 90, false), (9, 90, false), (11, 11, true), (7, 10, true)]
         {
-            let raised = agents::raise_complete_through(&mut tx, &[(id, through)], latest).await;
+            let raised =
+                agents::raise_complete_through(&mut tx, &[(id, at(through))], at(latest)).await;
             assert_eq!(raised.unwrap() == 1, moved, "{through} of {latest}");
         }
         let lanes = agents::lock_lanes(&mut tx, vec![id.clone(), "other".into()]).await.unwrap();
@@ -106,11 +115,11 @@ async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one()
             stored: 3,
             duplicates: 2,
             refused: 1,
-            complete_through: Some(7),
+            complete_through: Some(at(7)),
         };
         let batches = [(organisation, id.as_str(), batch.clone())];
-        agents::insert_batches(&mut tx, &batches, 50).await.unwrap();
-        assert!(agents::insert_batches(&mut tx, &batches, 50).await.is_err());
+        agents::insert_batches(&mut tx, &batches, at(50)).await.unwrap();
+        assert!(agents::insert_batches(&mut tx, &batches, at(50)).await.is_err());
         assert_eq!(agents::find_batch(&mut tx, organisation, id, 1, 1).await.unwrap(), Some(batch));
         assert_eq!(agents::find_batch(&mut tx, organisation, id, 2, 1).await.unwrap(), None);
         let marks = agents::lanes(&mut tx, organisation, id).await.unwrap();
@@ -129,9 +138,9 @@ async fn an_agent_is_lost_once_and_found_once() {
         let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
         let mut tx = store.begin().await.unwrap();
         assert!(!agents::mark_found(&mut tx, organisation, id).await.unwrap());
-        assert!(agents::mark_lost(&mut tx, organisation, id, 5).await.unwrap());
-        assert!(!agents::mark_lost(&mut tx, organisation, id, 6).await.unwrap());
-        assert_eq!(agents::find(&mut tx, id).await.unwrap().unwrap().lost_at, Some(5));
+        assert!(agents::mark_lost(&mut tx, organisation, id, at(5)).await.unwrap());
+        assert!(!agents::mark_lost(&mut tx, organisation, id, at(6)).await.unwrap());
+        assert_eq!(agents::find(&mut tx, id).await.unwrap().unwrap().lost_at, Some(at(5)));
         assert!(agents::mark_found(&mut tx, organisation, id).await.unwrap());
     })
     .await;
@@ -139,10 +148,10 @@ async fn an_agent_is_lost_once_and_found_once() {
 
 async fn report(
     tx: &mut hyperverge_control_store::Tx,
-    (agent_id, session_id): (&str, uuid::Uuid),
-    wall_skew_ms: Option<i64>,
+    (agent_id, session_id): (&str, AgentSessionId),
+    wall_skew_ms: Option<TimeDelta>,
     accepted_version: Option<i64>,
-    now: i64,
+    now: Timestamp,
 ) -> bool {
     let report = agents::SessionReport { agent_id, session_id, wall_skew_ms, accepted_version };
     agents::store_reports(tx, &[report], now).await.unwrap().contains(&session_id)

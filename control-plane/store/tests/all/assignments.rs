@@ -1,23 +1,30 @@
 //! Assignments and the sets made of them.
 
+use crate::at;
 use crate::fleet::{insert_region, small_fleet};
 use crate::keys::keys;
 use hyperverge_control_base::clock::new_id;
+use hyperverge_control_core::ids::{MonitorId, RegionId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::assignments::{self, Assignment, StoredSet, Unplanned};
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
-fn assignment(monitor_id: Uuid, region_id: Uuid, agent_id: &str, first_slot: i64) -> Assignment {
+fn assignment(
+    monitor_id: MonitorId,
+    region_id: RegionId,
+    agent_id: &str,
+    first_slot: i64,
+) -> Assignment {
     Assignment {
         monitor_id,
         region_id,
         agent_id: agent_id.to_owned(),
         revision: 1,
         first_slot,
-        anchor_ms: 250,
-        interval_ms: 1_000,
-        assigned_at: 77,
+        anchor_ms: at(250),
+        interval_ms: TimeDelta::from_secs(1),
+        assigned_at: at(77),
         ended_at: None,
         last_slot: None,
         predecessor_through: None,
@@ -47,11 +54,15 @@ async fn one_current_assignment_in_a_region_and_the_past_is_kept() {
 
         let mut tx = store.begin().await.unwrap();
         assert_eq!(
-            assignments::end(&mut tx, organisation, &[(monitor, region, 19)], 99).await.unwrap(),
+            assignments::end(&mut tx, organisation, &[(monitor, region, 19)], at(99))
+                .await
+                .unwrap(),
             1
         );
         assert_eq!(
-            assignments::end(&mut tx, organisation, &[(monitor, region, 19)], 99).await.unwrap(),
+            assignments::end(&mut tx, organisation, &[(monitor, region, 19)], at(99))
+                .await
+                .unwrap(),
             0
         );
         assignments::assign(&mut tx, organisation, std::slice::from_ref(&second)).await.unwrap();
@@ -74,7 +85,9 @@ async fn an_agent_can_get_back_what_it_never_began() {
         let far = assignment(monitor, region, agent, 1_000);
         let mut tx = store.begin().await.unwrap();
         for holder in [agent, "another", agent] {
-            assignments::end(&mut tx, organisation, &[(monitor, region, 999)], 50).await.unwrap();
+            assignments::end(&mut tx, organisation, &[(monitor, region, 999)], at(50))
+                .await
+                .unwrap();
             let held = Assignment { agent_id: holder.to_owned(), ..far.clone() };
             assignments::assign(&mut tx, organisation, std::slice::from_ref(&held)).await.unwrap();
         }
@@ -96,10 +109,11 @@ async fn a_sets_version_only_rises() {
             content_hash: vec![1; 32],
             envelope: vec![9, version as u8],
             parts: parts.iter().map(|part| part.to_vec()).collect(),
-            issued_at: 1_000 + version,
+            issued_at: at(1_000 + version),
         };
         let mut tx = store.begin().await.unwrap();
-        let due = assignments::due_for_renewal(&mut tx, organisation, 0, 1_006).await.unwrap();
+        let due =
+            assignments::due_for_renewal(&mut tx, organisation, at(0), at(1_006)).await.unwrap();
         assert_eq!(due, fleet.agents, "an agent without a set gets one");
         let keys = keys();
         let large = set(5, &[b"one", b"two", b"three"]);
@@ -125,11 +139,16 @@ async fn a_sets_version_only_rises() {
             assignments::set_versions(&mut tx, fleet.agents.clone()).await.unwrap(),
             [(agent.to_owned(), 6)]
         );
-        let due = assignments::due_for_renewal(&mut tx, organisation, 1_005, 1_006).await.unwrap();
+        let due = assignments::due_for_renewal(&mut tx, organisation, at(1_005), at(1_006))
+            .await
+            .unwrap();
         assert_eq!(due, [fleet.agents[1].clone()]);
-        let due = assignments::due_for_renewal(&mut tx, organisation, 1_006, 1_006).await.unwrap();
+        let due = assignments::due_for_renewal(&mut tx, organisation, at(1_006), at(1_006))
+            .await
+            .unwrap();
         assert_eq!(due, fleet.agents);
-        let due = assignments::due_for_renewal(&mut tx, organisation, 0, 1_005).await.unwrap();
+        let due =
+            assignments::due_for_renewal(&mut tx, organisation, at(0), at(1_005)).await.unwrap();
         assert_eq!(due, fleet.agents, "its set is from a time that was taken back");
     })
     .await;

@@ -1,10 +1,12 @@
 //! The first start removes the secrets that the second released version stored in plain text.
 
+use crate::at;
 use crate::fleet::{SmallFleet, small_fleet};
 use crate::keys::keys;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::history::Through;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::series::{Day, StoredCheck};
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::segments::{self, PackedDay};
@@ -14,7 +16,6 @@ use hyperverge_control_store::{
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use uuid::Uuid;
 
 const KEY: &str = "pl4nted0123456789abcdef012345678";
 const HOOK: &str = "https://example.com/hook?token=pl4nted";
@@ -61,10 +62,10 @@ fn flow() -> MonitorSpec {
 }
 
 /// Returns the series of the flow.
-async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: Uuid, message: &str) -> i64 {
+async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: MonitorId, message: &str) -> i64 {
     let (organisation_id, region_id) = (fleet.organisation_id, fleet.regions[0]);
-    monitors::insert(tx, keys, organisation_id, id, &flow(), 1).await.unwrap();
-    monitors::replace(tx, keys, organisation_id, id, 2, &flow(), 2).await.unwrap();
+    monitors::insert(tx, keys, organisation_id, id, &flow(), at(1)).await.unwrap();
+    monitors::replace(tx, keys, organisation_id, id, 2, &flow(), at(2)).await.unwrap();
     for sql in [
         "UPDATE monitors SET open_spec = $1, sealed_spec = NULL",
         "UPDATE monitor_revisions SET open_spec = $1, sealed_spec = NULL",
@@ -93,7 +94,7 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: Uuid, message: 
     let mut day = Day::default();
     day.add([StoredCheck {
         agent_id: agent_id.clone(),
-        received_at: 1,
+        received_at: at(1),
         through: Through::Unsaid,
         row: row.clone(),
     }]);
@@ -104,7 +105,7 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: Uuid, message: 
         region_id,
         agent_id,
         undated: false,
-        received_at: 1,
+        received_at: at(1),
         complete_through: None,
     };
     results::insert(tx, &origin, &[row]).await.unwrap();
@@ -116,7 +117,7 @@ async fn texts(tx: &mut Tx, series: i64) -> (usize, usize) {
     let rows = tx.fetch_all(TEXTS, params![]).await.unwrap();
     let mut texts: Vec<String> = rows.iter().map(|row| row.get("text").unwrap()).collect();
     let day = segments::get(tx, series, 0).await.unwrap().unwrap();
-    texts.extend(day.stored(&day.checks()[0], Uuid::nil()).row.message);
+    texts.extend(day.stored(&day.checks()[0], MonitorId::nil()).row.message);
     (texts.len(), texts.iter().filter(|text| text.contains("pl4nted")).count())
 }
 
@@ -169,7 +170,7 @@ async fn steps_in_the_background_remove_what_targets_answered() {
         let day = segments::get(&mut tx, series, 0).await.unwrap().unwrap();
         let row = tx.fetch_optional("SELECT sample FROM checks", params![]).await.unwrap().unwrap();
         for sample in
-            [day.stored(&day.checks()[0], Uuid::nil()).row.sample, row.get("sample").unwrap()]
+            [day.stored(&day.checks()[0], MonitorId::nil()).row.sample, row.get("sample").unwrap()]
         {
             assert_eq!(sample.unwrap(), br#"{"token":"***"}"#);
         }

@@ -1,14 +1,14 @@
 //! A small fleet for the stories of the aggregates that need one.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_store::agents::{self, NewAgent};
 use hyperverge_control_store::{Store, Tx, params};
-use uuid::Uuid;
 
 /// An organisation with regions and an agent in each.
 pub(crate) struct SmallFleet {
-    pub organisation_id: Uuid,
-    pub regions: Vec<Uuid>,
+    pub organisation_id: OrganisationId,
+    pub regions: Vec<RegionId>,
     pub agents: Vec<String>,
 }
 
@@ -26,7 +26,7 @@ pub(crate) async fn small_fleet(store: &Store, count: usize) -> SmallFleet {
     let mut fleet = SmallFleet { organisation_id, regions: Vec::new(), agents: Vec::new() };
     for index in 0..count {
         let region_id = insert_region(&mut tx, organisation_id, &format!("region-{index}")).await;
-        let id = format!("{}{index:032x}", organisation_id.simple());
+        let id = format!("{}{index:032x}", organisation_id.as_uuid().simple());
         let new = NewAgent {
             organisation_id,
             id: &id,
@@ -44,7 +44,11 @@ pub(crate) async fn small_fleet(store: &Store, count: usize) -> SmallFleet {
 }
 
 /// Adds a region without agents.
-pub(crate) async fn insert_region(tx: &mut Tx, organisation_id: Uuid, name: &str) -> Uuid {
+pub(crate) async fn insert_region(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    name: &str,
+) -> RegionId {
     let id = clock::new_id();
     let now = tx.now().await.unwrap();
     tx.execute(

@@ -1,16 +1,18 @@
 //! One key, one answer.
 
+use crate::at;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{Store, idempotency, retention};
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
-const DAY_MS: i64 = 24 * 3_600_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// Claims, and answers 201; whether it was this one's to answer.
-async fn answer(store: Store, organisation: Uuid, body: String) -> bool {
+async fn answer(store: Store, organisation: OrganisationId, body: String) -> bool {
     let mut tx = store.begin().await.unwrap();
-    if !idempotency::claim(&mut tx, organisation, "key", vec![1], 10).await.unwrap() {
+    if !idempotency::claim(&mut tx, organisation, "key", vec![1], at(10)).await.unwrap() {
         return false;
     }
     idempotency::settle(&mut tx, organisation, "key", 201, &body).await.unwrap();
@@ -40,7 +42,7 @@ async fn of_many_at_once_one_answers_and_all_find_its_answer() {
 async fn a_key_is_free_again_when_its_work_was_undone_or_a_day_has_passed() {
     on_both(async |store| {
         let organisation = clock::new_id();
-        let claim = async |now: i64, keep: bool| {
+        let claim = async |now: Timestamp, keep: bool| {
             let mut tx = store.begin().await.unwrap();
             let mine = idempotency::claim(&mut tx, organisation, "key", vec![1], now).await;
             if keep {
@@ -48,13 +50,13 @@ async fn a_key_is_free_again_when_its_work_was_undone_or_a_day_has_passed() {
             }
             mine.unwrap()
         };
-        assert!(claim(10, false).await);
-        assert!(claim(10, true).await);
-        assert!(!claim(10 + DAY_MS, true).await);
-        assert!(claim(11 + DAY_MS, true).await);
+        assert!(claim(at(10), false).await);
+        assert!(claim(at(10), true).await);
+        assert!(!claim(at(10) + DAY_MS, true).await);
+        assert!(claim(at(11) + DAY_MS, true).await);
         let mut tx = store.begin().await.unwrap();
         let table = retention::table("idempotency_keys").unwrap();
-        assert_eq!(retention::forget(&mut tx, table, 12 + DAY_MS, 10).await.unwrap(), 1);
+        assert_eq!(retention::forget(&mut tx, table, at(12) + DAY_MS, 10).await.unwrap(), 1);
     })
     .await;
 }

@@ -3,15 +3,16 @@
 
 use crate::keys::keys;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, Filter};
 use hyperverge_control_store::{Dialect, Store, params, sealing};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 use std::time::Duration;
-use uuid::Uuid;
 
 const TOKEN: &str = "pl4nted-enrolment-token";
-const ORGANISATION: Uuid = Uuid::from_u128(1);
+const ORGANISATION: OrganisationId = OrganisationId::from_u128(1);
 
 const SQLITE_MIGRATION: &str =
     include_str!("../../../../migrations/sqlite/0041_install_lines_compatible.sql");
@@ -42,14 +43,17 @@ async fn insert_old_entry(store: &Store) {
     let changes = json!({ "install_line": [null, line], "region": [null, "eu-west"] });
 
     let mut tx = store.begin().await.unwrap();
-    tx.execute(SQL, params![ORGANISATION, clock::new_id(), changes.to_string()]).await.unwrap();
+    tx.execute(SQL, params![ORGANISATION, clock::new_id::<AuditEntryId>(), changes.to_string()])
+        .await
+        .unwrap();
     tx.commit().await.unwrap();
 }
 
 async fn assert_one_scrubbed_entry(store: &Store) {
-    let filter = Filter { to: i64::MAX, ..Filter::default() };
+    let filter = Filter { to: Timestamp::MAX, ..Filter::default() };
     let mut tx = store.read().await.unwrap();
-    let entries = audit::page(&mut tx, ORGANISATION, &filter, Uuid::max(), 10).await.unwrap();
+    let entries =
+        audit::page(&mut tx, ORGANISATION, &filter, AuditEntryId::max(), 10).await.unwrap();
 
     let [entry] = entries.as_slice() else { panic!("expected one entry: {entries:?}") };
     assert_eq!((entry.actor.as_str(), entry.subject.as_str()), ("ada", "eu-west"));

@@ -1,8 +1,11 @@
 //! Page intents: one an event, due in order, settled once.
 
+use crate::at;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{PostponedIntent, SettledIntent, Settlement};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::intents::{self, Intent};
 use hyperverge_test_servers::back_ends::on_both;
@@ -17,27 +20,35 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
             event_number: 1,
             quiet: false,
             kind: NoticeKind::Opened,
-            due_at: 500,
-            created_at: 100,
+            due_at: at(500),
+            created_at: at(100),
         };
-        let widened =
-            Intent { event_number: 2, kind: NoticeKind::Widened, due_at: 600, ..opened.clone() };
+        let widened = Intent {
+            event_number: 2,
+            kind: NoticeKind::Widened,
+            due_at: at(600),
+            ..opened.clone()
+        };
         let mut tx = store.begin().await.unwrap();
         assert!(intents::insert(&mut tx, &opened).await.unwrap());
-        let twice = Intent { due_at: 1, ..opened.clone() };
+        let twice = Intent { due_at: at(1), ..opened.clone() };
         assert!(!intents::insert(&mut tx, &twice).await.unwrap());
         assert!(intents::insert(&mut tx, &widened).await.unwrap());
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
-        assert!(busy(&mut tx, 499).await.is_empty());
-        assert_eq!(busy(&mut tx, 500).await, [organisation_id]);
-        assert!(!intents::any_due(&mut tx, organisation_id, 499).await.unwrap());
-        assert!(intents::any_due(&mut tx, organisation_id, 500).await.unwrap());
-        assert!(!intents::any_due(&mut tx, clock::new_id(), 500).await.unwrap());
+        assert!(busy(&mut tx, at(499)).await.is_empty());
+        assert_eq!(busy(&mut tx, at(500)).await, [organisation_id]);
+        assert!(!intents::any_due(&mut tx, organisation_id, at(499)).await.unwrap());
+        assert!(intents::any_due(&mut tx, organisation_id, at(500)).await.unwrap());
+        assert!(!intents::any_due(&mut tx, clock::new_id(), at(500)).await.unwrap());
         let hour_before = 500 - 3_600_000;
-        assert!(intents::any_due(&mut tx, organisation_id, hour_before).await.unwrap());
-        assert_eq!(busy(&mut tx, hour_before).await, [organisation_id], "the clock was set back");
+        assert!(intents::any_due(&mut tx, organisation_id, at(hour_before)).await.unwrap());
+        assert_eq!(
+            busy(&mut tx, at(hour_before)).await,
+            [organisation_id],
+            "the clock was set back"
+        );
         let waiting = intents::waiting(&mut tx, organisation_id, 10).await.unwrap();
         let waiting: Vec<Intent> = waiting.into_iter().map(|one| one.intent).collect();
         assert_eq!(waiting, [opened.clone(), widened.clone()]);
@@ -48,10 +59,12 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
             due_at,
             reason: "a \"silence\"".to_owned(),
         };
-        intents::postpone(&mut tx, organisation_id, &[held(1, 900), held(2, 800)]).await.unwrap();
+        intents::postpone(&mut tx, organisation_id, &[held(1, at(900)), held(2, at(800))])
+            .await
+            .unwrap();
         let waiting = intents::waiting(&mut tx, organisation_id, 10).await.unwrap();
         let due: Vec<_> = waiting.iter().map(|one| one.intent.due_at).collect();
-        assert_eq!(due, [800, 900]);
+        assert_eq!(due, [800, 900].map(at));
         assert_eq!(waiting[0].suppression_reason.as_deref(), Some("a \"silence\""));
 
         let settled = |event_number| SettledIntent {
@@ -61,16 +74,19 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
             by: Settlement::Sent,
         };
         let both = [settled(1), settled(2)];
-        assert_eq!(intents::settle(&mut tx, organisation_id, &both[..1], 900).await.unwrap(), 1);
-        assert_eq!(intents::settle(&mut tx, organisation_id, &both, 950).await.unwrap(), 1);
-        assert!(busy(&mut tx, 10_000).await.is_empty());
+        assert_eq!(
+            intents::settle(&mut tx, organisation_id, &both[..1], at(900)).await.unwrap(),
+            1
+        );
+        assert_eq!(intents::settle(&mut tx, organisation_id, &both, at(950)).await.unwrap(), 1);
+        assert!(busy(&mut tx, at(10_000)).await.is_empty());
         let incident = opened.incident_id;
         let decided = intents::decided_at(&mut tx, organisation_id, vec![incident]).await.unwrap();
-        assert_eq!(decided, [(incident, 900)].into());
+        assert_eq!(decided, [(incident, at(900))].into());
     })
     .await;
 }
 
-async fn busy(tx: &mut Tx, now: i64) -> Vec<uuid::Uuid> {
+async fn busy(tx: &mut Tx, now: Timestamp) -> Vec<OrganisationId> {
     intents::organisations_with_work(tx, now, 3, 10).await.unwrap()
 }

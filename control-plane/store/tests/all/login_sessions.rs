@@ -1,19 +1,23 @@
 //! Refresh tokens: good once, in families that end together.
 
+use crate::at;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::login_sessions::{self, LoginSession, Use};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, Tx, retention};
 use hyperverge_test_servers::back_ends::on_both;
 
-const NOW: i64 = 1_000;
-const EXPIRES: i64 = 2_000;
+const NOW: Timestamp = at(1_000);
+const EXPIRES: Timestamp = at(2_000);
 
 async fn signed_in(tx: &mut Tx) -> LoginSession {
-    let (organisation, id) = (clock::new_id(), clock::new_id());
-    let email = format!("{}@example.com", id.simple());
-    let user = User { organisation, id, email, role: Role::Editor, generation: 3, created_at: 1 };
+    let (organisation, id): (OrganisationId, UserId) = (clock::new_id(), clock::new_id());
+    let email = format!("{}@example.com", id.as_uuid().simple());
+    let user =
+        User { organisation, id, email, role: Role::Editor, generation: 3, created_at: at(1) };
     users::insert(tx, &user, "$hash").await.unwrap();
     let session = LoginSession {
         organisation,
@@ -35,7 +39,7 @@ fn hash_of(session: &LoginSession) -> Vec<u8> {
     [session.id.as_bytes().as_slice(), &[0; 16]].concat()
 }
 
-async fn spend(store: Store, hash: Vec<u8>, now: i64) -> Use {
+async fn spend(store: Store, hash: Vec<u8>, now: Timestamp) -> Use {
     let mut tx = store.begin().await.unwrap();
     let used = login_sessions::spend(&mut tx, hash, now).await.unwrap();
     tx.commit().await.unwrap();
@@ -48,7 +52,8 @@ async fn of_many_uses_one_is_first_and_the_others_are_noticed() {
         let mut tx = store.begin().await.unwrap();
         let session = signed_in(&mut tx).await;
         tx.commit().await.unwrap();
-        let racing = (0..6).map(|_| spend(store.clone(), hash_of(&session), NOW + 1));
+        let racing = (0..6)
+            .map(|_| spend(store.clone(), hash_of(&session), NOW + TimeDelta::from_millis(1)));
         let uses = futures_util::future::join_all(racing).await;
         let first = uses.iter().filter(|used| matches!(used, Use::First(_))).count();
         let again = uses.iter().filter(|used| matches!(used, Use::Again(_))).count();
@@ -95,7 +100,10 @@ async fn somebody_stands_until_the_family_ends_or_the_organisation_is_another() 
         let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
         assert_eq!(standing.unwrap(), None);
         let table = retention::table("sessions").unwrap();
-        assert_eq!(retention::forget(&mut tx, table, EXPIRES + 1, 10).await.unwrap(), 2);
+        assert_eq!(
+            retention::forget(&mut tx, table, EXPIRES + TimeDelta::MILLISECOND, 10).await.unwrap(),
+            2
+        );
     })
     .await;
 }

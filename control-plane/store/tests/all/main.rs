@@ -28,3 +28,9 @@ mod states;
 #[path = "../support/mod.rs"]
 mod support;
 mod unused;
+
+use hyperverge_control_core::time::Timestamp;
+
+const fn at(millis: i64) -> Timestamp {
+    Timestamp::from_millis(millis)
+}

@@ -1,25 +1,31 @@
 //! A monitor with an assignment in each region of a small fleet.
 
+use crate::at;
 use crate::fleet::SmallFleet;
 use crate::keys::keys;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::assignments::{self, Assignment};
 use hyperverge_control_store::{Tx, agents, monitors};
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// Slot k is due at k seconds.
-pub(crate) const INTERVAL_MS: i64 = 1_000;
+pub(crate) const INTERVAL_MS: TimeDelta = TimeDelta::from_secs(1);
 
 /// Stores a monitor of every region, assigned from `first_slot` on.
-pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot: i64) -> Uuid {
-    let id = clock::new_id();
-    let name = format!("m-{}", &id.simple().to_string()[20..]);
+pub(crate) async fn assigned_monitor(
+    tx: &mut Tx,
+    fleet: &SmallFleet,
+    first_slot: i64,
+) -> MonitorId {
+    let id: MonitorId = clock::new_id();
+    let name = format!("m-{}", &id.as_uuid().simple().to_string()[20..]);
     let json = format!(
         r#"{{"name": "{name}", "target": "https://example.com/", "interval": "1s", "timeout": "1s"}}"#
     );
     let spec = MonitorSpec::from_json(json.as_bytes()).unwrap();
-    monitors::insert(tx, &keys(), fleet.organisation_id, id, &spec, 1).await.unwrap();
+    monitors::insert(tx, &keys(), fleet.organisation_id, id, &spec, at(1)).await.unwrap();
     for (region_id, agent_id) in fleet.regions.iter().zip(&fleet.agents) {
         let assignment = Assignment {
             monitor_id: id,
@@ -27,9 +33,9 @@ pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot
             agent_id: agent_id.clone(),
             revision: 1,
             first_slot,
-            anchor_ms: 0,
+            anchor_ms: at(0),
             interval_ms: INTERVAL_MS,
-            assigned_at: 1,
+            assigned_at: at(1),
             ended_at: None,
             last_slot: None,
             predecessor_through: None,
@@ -43,8 +49,8 @@ pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot
 }
 
 /// Every agent has reported up to `through`.
-pub(crate) async fn reported(tx: &mut Tx, fleet: &SmallFleet, through: i64) {
+pub(crate) async fn reported(tx: &mut Tx, fleet: &SmallFleet, through: Timestamp) {
     for agent in &fleet.agents {
-        agents::raise_complete_through(tx, &[(agent, through)], i64::MAX).await.unwrap();
+        agents::raise_complete_through(tx, &[(agent, through)], Timestamp::MAX).await.unwrap();
     }
 }

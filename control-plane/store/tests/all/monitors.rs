@@ -1,11 +1,12 @@
 //! Monitors and their revisions.
 
+use crate::at;
 use crate::keys::keys;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{StoreError, Tx, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
 fn spec(name: &str, regions: &[&str]) -> MonitorSpec {
     let json = serde_json::json!({
@@ -15,7 +16,7 @@ fn spec(name: &str, regions: &[&str]) -> MonitorSpec {
     MonitorSpec::from_json(json.to_string().as_bytes()).unwrap()
 }
 
-async fn revisions(tx: &mut Tx, id: Uuid) -> Vec<(i64, bool)> {
+async fn revisions(tx: &mut Tx, id: MonitorId) -> Vec<(i64, bool)> {
     const SQL: &str =
         "SELECT revision, deleted FROM monitor_revisions WHERE monitor_id = $1 ORDER BY revision";
     let rows = tx.fetch_all(SQL, params![id]).await.unwrap();
@@ -27,25 +28,34 @@ async fn a_monitor_keeps_every_specification_it_had_beyond_its_end() {
     on_both(async |store| {
         let (organisation, id) = (clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
-        monitors::insert(&mut tx, &keys(), organisation, id, &spec("a", &["*"]), 5).await.unwrap();
+        monitors::insert(&mut tx, &keys(), organisation, id, &spec("a", &["*"]), at(5))
+            .await
+            .unwrap();
         let made = monitors::lock(&mut tx, organisation, id).await.unwrap().unwrap();
-        assert_eq!((made.revision, made.created_at, made.updated_at), (1, 5, 5));
+        assert_eq!((made.revision, made.created_at, made.updated_at), (1, at(5), at(5)));
         assert_eq!((made.verdict.as_str(), made.scope), ("unknown", None));
         let changed = spec("b", &["eu-west"]);
-        monitors::replace(&mut tx, &keys(), organisation, id, 2, &changed, 6).await.unwrap();
+        monitors::replace(&mut tx, &keys(), organisation, id, 2, &changed, at(6)).await.unwrap();
         let present = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        assert_eq!((present.revision, present.updated_at), (2, 6));
+        assert_eq!((present.revision, present.updated_at), (2, at(6)));
         assert_eq!(present.spec, changed);
 
-        monitors::delete(&mut tx, organisation, &present, 7).await.unwrap();
+        monitors::delete(&mut tx, organisation, &present, at(7)).await.unwrap();
         assert_eq!(monitors::get(&mut tx, organisation, id).await.unwrap(), None);
         assert!(monitors::existed(&mut tx, organisation, id).await.unwrap());
         assert!(!monitors::existed(&mut tx, clock::new_id(), id).await.unwrap());
         assert_eq!(revisions(&mut tx, id).await, [(1, false), (2, false), (3, true)]);
         // Its name is free again.
-        monitors::insert(&mut tx, &keys(), organisation, clock::new_id(), &spec("b", &["*"]), 8)
-            .await
-            .unwrap();
+        monitors::insert(
+            &mut tx,
+            &keys(),
+            organisation,
+            clock::new_id(),
+            &spec("b", &["*"]),
+            at(8),
+        )
+        .await
+        .unwrap();
     })
     .await;
 }
@@ -57,18 +67,18 @@ async fn names_are_unique_in_an_organisation_and_pages_go_by_them() {
         let mut tx = store.begin().await.unwrap();
         for name in ["c-1", "a", "c", "b"] {
             let id = clock::new_id();
-            monitors::insert(&mut tx, &keys(), organisation, id, &spec(name, &["*"]), 5)
+            monitors::insert(&mut tx, &keys(), organisation, id, &spec(name, &["*"]), at(5))
                 .await
                 .unwrap();
         }
-        monitors::insert(&mut tx, &keys(), other, clock::new_id(), &spec("a", &["*"]), 5)
+        monitors::insert(&mut tx, &keys(), other, clock::new_id(), &spec("a", &["*"]), at(5))
             .await
             .unwrap();
         tx.commit().await.unwrap();
         let mut tx = store.begin().await.unwrap();
         let taken = spec("a", &["*"]);
         let again =
-            monitors::insert(&mut tx, &keys(), organisation, clock::new_id(), &taken, 5).await;
+            monitors::insert(&mut tx, &keys(), organisation, clock::new_id(), &taken, at(5)).await;
         assert!(matches!(again, Err(StoreError::Conflict)), "{again:?}");
         drop(tx);
 
@@ -96,7 +106,7 @@ async fn only_monitors_whose_list_names_a_region_name_it() {
             [("a", ["eu-west"].as_slice()), ("b", &["us-east", "eu-west"]), ("c", &["*"])]
         {
             let id = clock::new_id();
-            monitors::insert(&mut tx, &keys(), organisation, id, &spec(name, regions), 5)
+            monitors::insert(&mut tx, &keys(), organisation, id, &spec(name, regions), at(5))
                 .await
                 .unwrap();
         }

@@ -1,5 +1,6 @@
 //! Organisations, people, and the one who came first.
 
+use crate::at;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users::{self, User};
@@ -13,7 +14,7 @@ fn user(email: &str) -> User {
         email: email.to_owned(),
         role: Role::Owner,
         generation: 1,
-        created_at: 7,
+        created_at: at(7),
     }
 }
 
@@ -21,11 +22,11 @@ fn user(email: &str) -> User {
 async fn register(store: Store, email: String) -> bool {
     let owner = user(&email);
     let mut tx = store.begin().await.unwrap();
-    let won = organisations::claim_installation(&mut tx, owner.organisation, owner.id, 7);
+    let won = organisations::claim_installation(&mut tx, owner.organisation, owner.id, at(7));
     if !won.await.unwrap() {
         return false;
     }
-    organisations::insert(&mut tx, owner.organisation, "first", 7).await.unwrap();
+    organisations::insert(&mut tx, owner.organisation, "first", at(7)).await.unwrap();
     users::insert(&mut tx, &owner, "$hash").await.unwrap();
     tx.commit().await.unwrap();
     true

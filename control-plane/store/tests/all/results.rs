@@ -1,13 +1,15 @@
 //! The first commit wins a slot; history reads newest first.
 
+use crate::at;
 use crate::fleet::{SmallFleet, small_fleet};
 use crate::monitor::assigned_monitor;
 use hyperverge_control_base::clock::new_id;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewMissed, NewResult, Origin};
 use hyperverge_test_servers::back_ends::on_both;
 use std::time::Duration;
-use uuid::Uuid;
 
 fn origin(fleet: &SmallFleet, region: usize) -> Origin {
     Origin {
@@ -15,19 +17,19 @@ fn origin(fleet: &SmallFleet, region: usize) -> Origin {
         region_id: fleet.regions[region],
         agent_id: fleet.agents[region].clone(),
         undated: false,
-        received_at: 5,
+        received_at: at(5),
         complete_through: None,
     }
 }
 
-fn result(monitor_id: Uuid, slot: i64) -> NewResult {
+fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
     NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due_us: slot * 1_000_000,
-        started_us: slot * 1_000_000 + 10,
-        ended_us: slot * 1_000_000 + 900,
+        due_us: TimestampMicros::from_micros(slot * 1_000_000),
+        started_us: TimestampMicros::from_micros(slot * 1_000_000 + 10),
+        ended_us: TimestampMicros::from_micros(slot * 1_000_000 + 900),
         outcome: 1,
         ..NewResult::default()
     }
@@ -75,10 +77,10 @@ async fn every_column_comes_back_and_pages_follow_each_other() {
             outcome: 3,
             reason: Some("status".into()),
             message: Some("500 was not expected".into()),
-            resolve_us: Some(1),
-            connect_us: Some(2),
-            tls_us: Some(3),
-            processing_us: Some(4),
+            resolve_us: Some(Micros::from_micros(1)),
+            connect_us: Some(Micros::from_micros(2)),
+            tls_us: Some(Micros::from_micros(3)),
+            processing_us: Some(Micros::from_micros(4)),
             transfer_us: None,
             address: Some("192.0.2.7:443".into()),
             status: Some(500),
@@ -115,7 +117,10 @@ async fn every_column_comes_back_and_pages_follow_each_other() {
         assert_eq!(read.sample.as_deref(), Some(&b"oh \xff no"[..]));
         assert_eq!(read.details, Some(vec![0, 255, 7]));
         assert_eq!((read.status, read.redirects, read.body_bytes), (Some(500), 2, 77));
-        assert_eq!((read.due_us, read.ended_us), (9_000_000, 9_000_900));
+        assert_eq!(
+            (read.due_us, read.ended_us),
+            (TimestampMicros::from_micros(9_000_000), TimestampMicros::from_micros(9_000_900))
+        );
     })
     .await;
 }
@@ -133,7 +138,7 @@ async fn the_newest_slot_is_of_the_present_revision_and_region() {
         let newest = results::newest(&mut tx, organisation, fleet.regions[0], ids.clone()).await;
         let newest = newest.unwrap();
         let seen: Vec<_> = newest.iter().map(|(key, n)| (*key, n.slot, n.started_at)).collect();
-        assert_eq!(seen, [((monitor, 1), 5, 5_000)]);
+        assert_eq!(seen, [((monitor, 1), 5, at(5_000))]);
         let none = results::newest(&mut tx, organisation, fleet.regions[1], ids).await.unwrap();
         assert!(none.is_empty());
     })

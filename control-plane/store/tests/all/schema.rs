@@ -1,6 +1,8 @@
 //! Both back ends have the same tables with the same columns.
 
 use crate::support::schema::columns;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::outboxes::OUTBOXES;
 use hyperverge_control_store::{StoreError, params};
 use hyperverge_test_servers::back_ends::on_both;
@@ -10,7 +12,7 @@ async fn what_is_not_committed_did_not_happen_and_a_taken_key_says_so() {
     on_both(async |store| {
         const INSERT: &str =
             "INSERT INTO organisations (organisation_id, name, created_at) VALUES ($1, $2, $3)";
-        let id = hyperverge_control_base::clock::new_id();
+        let id: OrganisationId = hyperverge_control_base::clock::new_id();
         let mut tx = store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         assert_eq!(tx.execute(INSERT, params![id, "one", now]).await.unwrap(), 1);
@@ -29,7 +31,7 @@ async fn what_is_not_committed_did_not_happen_and_a_taken_key_says_so() {
             .unwrap()
             .unwrap();
         assert_eq!(row.get::<String>("name").unwrap(), "two");
-        assert_eq!(row.get::<i64>("created_at").unwrap(), now);
+        assert_eq!(row.get::<Timestamp>("created_at").unwrap(), now);
     })
     .await;
 }

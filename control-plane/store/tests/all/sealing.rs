@@ -1,9 +1,11 @@
 //! Secrets at rest: encrypted in every copy, also those that an older version stored.
 
+use crate::at;
 use crate::fleet::small_fleet;
 use crate::keys::keys;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
 use hyperverge_control_store::assignments::{self, StoredSet};
 use hyperverge_control_store::channel_secrets::whole_config;
@@ -48,11 +50,11 @@ async fn no_copy_of_a_secret_is_readable() {
     on_both(async |store| {
         let (keys, organisation, id) = (keys(), clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
-        monitors::insert(&mut tx, &keys, organisation, id, &spec(), 1).await.unwrap();
+        monitors::insert(&mut tx, &keys, organisation, id, &spec(), at(1)).await.unwrap();
         let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
         assert_eq!(monitor.whole_spec(&keys, organisation).unwrap(), spec());
         assert!(monitor.whole_spec(&self::keys(), organisation).is_err(), "another key");
-        monitors::delete(&mut tx, organisation, &monitor, 2).await.unwrap();
+        monitors::delete(&mut tx, organisation, &monitor, at(2)).await.unwrap();
         let stored = stored(&mut tx).await;
         assert!(stored.contains("__redacted__") && !stored.contains(PLANTED), "{stored}");
     })
@@ -65,7 +67,7 @@ async fn plant(store: &Store, keys: &Keys) -> Planted {
     let (organisation, agent) = (fleet.organisation_id, fleet.agents[0].clone());
     let id = clock::new_id();
     let mut tx = store.begin().await.unwrap();
-    monitors::insert(&mut tx, keys, organisation, id, &spec(), 1).await.unwrap();
+    monitors::insert(&mut tx, keys, organisation, id, &spec(), at(1)).await.unwrap();
     let config = ChannelConfig::Webhook(WebhookConfig {
         url: format!("https://example.com/in?token={PLANTED}"),
     });
@@ -82,13 +84,14 @@ async fn plant(store: &Store, keys: &Keys) -> Planted {
         disabled: None,
         failing_since: None,
         revision: 1,
-        created_at: 1,
+        created_at: at(1),
         remind_every: None,
         time_zone: None,
     };
     channels::insert(&mut tx, &channel).await.unwrap();
     let parts = vec![PLANTED.as_bytes().to_vec()];
-    let set = StoredSet { version: 1, content_hash: vec![], envelope: vec![], parts, issued_at: 1 };
+    let set =
+        StoredSet { version: 1, content_hash: vec![], envelope: vec![], parts, issued_at: at(1) };
     assignments::put_set(&mut tx, keys, organisation, &agent, &set).await.unwrap();
     let json = serde_json::to_string(&spec()).unwrap();
     for sql in [
@@ -107,10 +110,10 @@ async fn plant(store: &Store, keys: &Keys) -> Planted {
 }
 
 struct Planted {
-    organisation: uuid::Uuid,
+    organisation: OrganisationId,
     agent: String,
-    id: uuid::Uuid,
-    channel: uuid::Uuid,
+    id: MonitorId,
+    channel: ChannelId,
     config: ChannelConfig,
     set: StoredSet,
 }

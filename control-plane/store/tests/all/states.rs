@@ -1,30 +1,32 @@
 //! Rows of regions that are not steadily up, and what people are shown.
 
+use crate::at;
 use crate::fleet::small_fleet;
 use crate::monitor::{assigned_monitor, reported};
 use hyperverge_control_core::correlation::{
     ConfirmationMarks, RegionState, Scope, StateRow, Verdict,
 };
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
+use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_test_servers::back_ends::on_both;
 use std::time::Duration;
-use uuid::Uuid;
 
 fn down(newest_slot: i64) -> StateRow {
     StateRow {
         revision: 1,
         state: RegionState::Down,
-        since: Some(newest_slot * 1_000),
+        since: Some(Timestamp::from_secs(newest_slot)),
         failures: 2,
         successes: 0,
-        streak_began: Some(newest_slot * 1_000),
+        streak_began: Some(Timestamp::from_secs(newest_slot)),
         newest_slot,
         newest_at: None,
         broken_at: None,
         confirmation: None,
-        observed_at: Some(newest_slot * 1_000),
+        observed_at: Some(Timestamp::from_secs(newest_slot)),
         reason: Some("connect_refused".into()),
         message: Some("nobody listens".into()),
         failure: None,
@@ -44,8 +46,12 @@ async fn a_row_is_written_over_and_removed() {
             since: None,
             observed_at: None,
             streak_began: None,
-            broken_at: Some(2_900),
-            confirmation: Some(ConfirmationMarks { id: monitor, index: 3, below: u64::MAX - 1 }),
+            broken_at: Some(at(2_900)),
+            confirmation: Some(ConfirmationMarks {
+                id: ConfirmationId::from_uuid(monitor.as_uuid()),
+                index: 3,
+                below: u64::MAX - 1,
+            }),
             ..down(3)
         };
         for row in [down(2), unknown] {
@@ -79,15 +85,21 @@ async fn only_what_is_unsteady_is_looked_at() {
         let (here, there) = (fleet.regions[0], fleet.regions[1]);
         states::put_row(&mut tx, organisation, ids[1], here, &down(2)).await.unwrap();
         states::put_row(&mut tx, organisation, ids[2], there, &down(2)).await.unwrap();
-        let unsteady = states::unsteady(&mut tx, organisation, here, ids.clone(), 0).await.unwrap();
+        let unsteady =
+            states::unsteady(&mut tx, organisation, here, ids.clone(), at(0)).await.unwrap();
         assert_eq!(unsteady, ids[..2]);
-        reported(&mut tx, &fleet, 50_000).await;
-        let nil = Uuid::nil();
-        let fresh = 20_000..=50_000;
-        let turning =
-            states::due_for_evaluation(&mut tx, organisation, fresh.clone(), (nil, Uuid::max()), 9)
-                .await
-                .unwrap();
+        reported(&mut tx, &fleet, at(50_000)).await;
+        let nil = MonitorId::nil();
+        let fresh = at(20_000)..=at(50_000);
+        let turning = states::due_for_evaluation(
+            &mut tx,
+            organisation,
+            fresh.clone(),
+            (nil, MonitorId::max()),
+            9,
+        )
+        .await
+        .unwrap();
         assert_eq!(turning, ids[..3]);
         let rest = states::due_for_evaluation(&mut tx, organisation, fresh, (ids[0], ids[1]), 9)
             .await
@@ -97,11 +109,16 @@ async fn only_what_is_unsteady_is_looked_at() {
             states::nth_after(&mut tx, organisation, ids[0], 2).await.unwrap(),
             Some(ids[2])
         );
-        for other in [50_001..=80_000, 20_000..=49_999] {
-            let all =
-                states::due_for_evaluation(&mut tx, organisation, other, (nil, Uuid::max()), 9)
-                    .await
-                    .unwrap();
+        for other in [at(50_001)..=at(80_000), at(20_000)..=at(49_999)] {
+            let all = states::due_for_evaluation(
+                &mut tx,
+                organisation,
+                other,
+                (nil, MonitorId::max()),
+                9,
+            )
+            .await
+            .unwrap();
             let known = "an agent whose reports are not of now concerns all that it knew of";
             assert_eq!(all, ids[1..], "{known}");
         }
@@ -116,30 +133,31 @@ async fn the_overview_shows_every_seat_with_its_newest_result() {
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
         let monitor = assigned_monitor(&mut tx, &fleet, 1).await;
-        reported(&mut tx, &fleet, 60_000).await;
+        reported(&mut tx, &fleet, at(60_000)).await;
         states::put_row(&mut tx, organisation, monitor, fleet.regions[1], &down(60)).await.unwrap();
         let origin = Origin {
             organisation_id: organisation,
             region_id: fleet.regions[0],
             agent_id: fleet.agents[0].clone(),
             undated: false,
-            received_at: 1,
+            received_at: at(1),
             complete_through: None,
         };
         let result = NewResult {
             monitor_id: monitor,
             revision: 1,
             slot: 60,
-            due_us: 60_000_000,
-            started_us: 60_001_000,
-            ended_us: 60_003_000,
+            due_us: TimestampMicros::from_micros(60_000_000),
+            started_us: TimestampMicros::from_micros(60_001_000),
+            ended_us: TimestampMicros::from_micros(60_003_000),
             outcome: 1,
-            connect_us: Some(5),
+            connect_us: Some(Micros::from_micros(5)),
             details: Some(b"as sent".to_vec()),
             ..NewResult::default()
         };
         results::insert(&mut tx, &origin, &[result]).await.unwrap();
-        let shown = states::monitor_regions(&mut tx, organisation, monitor, 61_000).await.unwrap();
+        let shown =
+            states::monitor_regions(&mut tx, organisation, monitor, at(61_000)).await.unwrap();
         let shown = shown.unwrap();
         assert_eq!((shown.verdict, shown.scope), (Verdict::Unknown, None));
         let seen: Vec<_> = shown.items.iter().map(|i| (i.region.as_str(), i.state)).collect();
@@ -151,21 +169,23 @@ async fn the_overview_shows_every_seat_with_its_newest_result() {
                 ("region-2", RegionState::Up)
             ]
         );
-        assert_eq!(shown.items[0].last_result_at, Some(60_001));
+        assert_eq!(shown.items[0].last_result_at, Some(at(60_001)));
         assert_eq!(shown.items[0].details.as_deref(), Some(&b"as sent"[..]));
         assert_eq!(shown.items[0].phases.unwrap().connect, Some(Duration::from_micros(5)));
         assert_eq!(shown.items[1].reason.as_deref(), Some("connect_refused"));
-        assert_eq!(shown.items[1].since, Some(60_000));
+        assert_eq!(shown.items[1].since, Some(at(60_000)));
         assert_eq!(shown.items[2].last_result_at, None);
-        let later = states::overview(&mut tx, organisation, &[monitor], 200_000).await.unwrap();
+        let later = states::overview(&mut tx, organisation, &[monitor], at(200_000)).await.unwrap();
         assert!(later[0].items.iter().all(|item| item.state == RegionState::Unknown));
         assert_eq!(later[0].items[0].reason.as_deref(), Some("silent"));
         let revised = "UPDATE monitors SET revision = 2";
         tx.execute(revised, params![]).await.unwrap();
-        let revised = states::overview(&mut tx, organisation, &[monitor], 61_000).await.unwrap();
+        let revised =
+            states::overview(&mut tx, organisation, &[monitor], at(61_000)).await.unwrap();
         let asked = revised[0].items.iter().all(|item| item.state == RegionState::Unknown);
         assert!(asked, "nobody was asked the new question yet");
-        let nobody = states::monitor_regions(&mut tx, organisation, Uuid::nil(), 1).await.unwrap();
+        let nobody =
+            states::monitor_regions(&mut tx, organisation, MonitorId::nil(), at(1)).await.unwrap();
         assert!(nobody.is_none());
     })
     .await;
@@ -183,7 +203,7 @@ async fn a_verdict_is_written_under_its_lock() {
             generation: state.generation + 1,
             verdict: Verdict::Down,
             scope: Some(Scope::Global),
-            since: 7,
+            since: at(7),
             ..state
         };
         states::set_verdict(&mut tx, organisation, &next).await.unwrap();

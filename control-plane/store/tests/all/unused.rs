@@ -5,6 +5,7 @@ use hyperverge_control_store::{Overwritten, Store, params};
 use hyperverge_test_servers::remains::Remains;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;
+use uuid::Uuid;
 
 const PIECE: Duration = Duration::from_millis(20);
 
@@ -17,7 +18,7 @@ async fn write_meanwhile(store: &Store, others: &mut Remains) -> u64 {
     loop {
         let write = async {
             let mut tx = store.begin().await.unwrap();
-            let key = clock::new_id().as_bytes().iter().rev().copied().collect::<Vec<u8>>();
+            let key = clock::new_id::<Uuid>().as_bytes().iter().rev().copied().collect::<Vec<u8>>();
             tx.execute(INSERT, params![key, "w".repeat(200)]).await.unwrap();
             tx.commit().await.unwrap();
             others.run("INSERT INTO written VALUES (randomblob(16), hex(randomblob(99)))").await;

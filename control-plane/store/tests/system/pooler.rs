@@ -1,13 +1,14 @@
 //! PgBouncer in transaction mode may stand between, from the first migration on.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{Store, leases};
 use hyperverge_test_servers::back_ends::fresh_postgres;
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 use tokio::net::UnixStream;
-use uuid::Uuid;
 
 /// A running PgBouncer; ended when dropped.
 struct Pooler {
@@ -67,7 +68,15 @@ async fn a_pooler_in_transaction_mode_may_stand_between() {
     let write = async |store: &Store| {
         for _ in 0..20 {
             let mut tx = store.begin().await.unwrap();
-            leases::acquire(&mut tx, Uuid::nil(), "test", clock::new_id(), 0).await.unwrap();
+            leases::acquire(
+                &mut tx,
+                OrganisationId::nil(),
+                "test",
+                clock::new_id(),
+                TimeDelta::ZERO,
+            )
+            .await
+            .unwrap();
             tx.commit().await.unwrap();
             store.now().await.unwrap();
         }

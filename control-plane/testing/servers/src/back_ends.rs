@@ -2,6 +2,7 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_store::Store;
+use sqlx::types::Uuid;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -100,7 +101,7 @@ async fn postgres_template() -> String {
 
 /// Clones `template`, and returns the name of the new database.
 async fn create_database(template: &str) -> String {
-    let name = format!("hv_{}", clock::new_id().simple());
+    let name = format!("hv_{}", clock::new_id::<Uuid>().simple());
     execute_as_admin(format!("CREATE DATABASE {name} TEMPLATE {template}")).await;
     name
 }

@@ -2,6 +2,7 @@
 
 use super::Session;
 use hyperverge_control_base::telemetry;
+use hyperverge_control_core::ids::{Id, TraceId, TrialId};
 use hyperverge_control_core::trace::Path;
 use hyperverge_control_store::{StoreError, traces, trials};
 use hyperverge_logging::warn;
@@ -9,12 +10,11 @@ use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::wire::ResultRow;
 use hyperverge_protocol::wire::{TraceAnswer, TrialAnswer};
 use prost::Message;
-use uuid::Uuid;
 
 impl Session<'_> {
     pub(super) async fn tried(&mut self, answer: TrialAnswer) {
         let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
-        let Ok(id) = Uuid::from_slice(&answer.trial_id) else { return };
+        let Ok(id) = TrialId::from_slice(&answer.trial_id) else { return };
         let row = redacted(&answer.row);
         let kept = async {
             let mut tx = shared.store.begin().await?;
@@ -32,7 +32,7 @@ impl Session<'_> {
 
     pub(super) async fn traced(&mut self, answer: TraceAnswer) {
         let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
-        let Ok(id) = Uuid::from_slice(&answer.trace_id) else { return };
+        let Ok(id) = TraceId::from_slice(&answer.trace_id) else { return };
         let path = Path::from_wire(&answer);
         let kept = async {
             let mut tx = shared.store.begin().await?;
@@ -44,7 +44,7 @@ impl Session<'_> {
     }
 }
 
-fn log_loss(order: Uuid, kept: Result<(), StoreError>) {
+fn log_loss(order: impl Id, kept: Result<(), StoreError>) {
     if let Err(error) = kept {
         warn!(%order, error = telemetry::chain(&error), "the answer of an agent is lost");
     }

@@ -3,6 +3,7 @@
 use super::{End, Session};
 use crate::link::frames::WriteError;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::ConfirmationId;
 use hyperverge_control_store::assignments::{self, StoredSet};
 use hyperverge_control_store::confirmations::OrderKind;
 use hyperverge_logging::debug;
@@ -47,7 +48,9 @@ impl Session<'_> {
                 OrderKind::Trace => self.send.write(Body::Trace(envelope)).await?,
                 OrderKind::Confirmation => {
                     self.send.write(Body::Burst(envelope)).await?;
-                    self.note(|report| report.sent_confirmations.push(order.id));
+                    self.note(|report| {
+                        report.sent_confirmations.push(ConfirmationId::from_uuid(order.id))
+                    });
                     self.gateway.shared.metrics.burst_orders_sent_total.inc();
                 }
             }

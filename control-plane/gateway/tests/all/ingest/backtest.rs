@@ -2,12 +2,13 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_core::backtest::{Difference, Question, Report, count};
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::backtest::backtest;
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::monitors;
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
 /// Batches of one story.
 const BATCHES: u64 = 90;
@@ -32,7 +33,7 @@ impl Dice {
 }
 
 /// Three probes report for a while, each in its own time, with spells of trouble.
-pub(crate) async fn story(fleet: &mut Fleet, monitor: Uuid, seed: u64) {
+pub(crate) async fn story(fleet: &mut Fleet, monitor: MonitorId, seed: u64) {
     let mut dice = Dice(seed);
     let mut next = [fleet.slot; 3];
     let mut trouble = [0u64; 3];
@@ -62,15 +63,15 @@ pub(crate) async fn story(fleet: &mut Fleet, monitor: Uuid, seed: u64) {
     }
 }
 
-async fn question(fleet: &Fleet, monitor: Uuid) -> Question {
+async fn question(fleet: &Fleet, monitor: MonitorId) -> Question {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let present = monitors::get(&mut tx, fleet.organisation, monitor).await.unwrap().unwrap().spec;
     let until = tx.now().await.unwrap();
-    let (proposed, from) = (present.clone(), until - 600_000);
-    Question { proposed, present, from, until, group_wait_ms: 0 }
+    let (proposed, from) = (present.clone(), until - TimeDelta::from_mins(10));
+    Question { proposed, present, from, until, group_wait_ms: TimeDelta::ZERO }
 }
 
-async fn ask(fleet: &Fleet, monitor: Uuid, question: Question) -> Report {
+async fn ask(fleet: &Fleet, monitor: MonitorId, question: Question) -> Report {
     let tx = fleet.shared.store.read().await.unwrap();
     backtest(tx, fleet.organisation, monitor, question).await.unwrap()
 }
@@ -140,14 +141,17 @@ async fn another_policy_is_answered_from_the_same_rows() {
         let report = ask(&fleet, monitor, question).await;
         assert_eq!(report.read.results, 33);
         assert!(report.proposed.is_empty(), "{report:?}");
-        assert_eq!(report.present[0].first_failed_at, (first + 4) * 1_000 + 1);
+        assert_eq!(
+            report.present[0].first_failed_at,
+            Timestamp::from_millis((first + 4) * 1_000 + 1)
+        );
         assert_eq!(count(&report.against_present, Difference::Missed), 1);
     })
     .await;
 }
 
 /// In the order they opened.
-async fn incidents_of(fleet: &Fleet, monitor: Uuid) -> Vec<Incident> {
+async fn incidents_of(fleet: &Fleet, monitor: MonitorId) -> Vec<Incident> {
     let mut incidents = fleet.incidents().await;
     incidents.retain(|incident| incident.subject_id == monitor.to_string());
     incidents.reverse();

@@ -3,12 +3,13 @@
 use super::fleet::{Fleet, row};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::pause;
 use hyperverge_control_store::{Dialect, leases, params, record, states};
 use hyperverge_protocol::wire::{Lane, Outcome, ResultBatch};
 use hyperverge_test_servers::back_ends::on_both;
 use std::time::Duration;
-use uuid::Uuid;
 
 #[tokio::test]
 async fn unknown_monitor_is_up_when_the_backlog_ends_or_stalls() {
@@ -27,7 +28,7 @@ async fn unknown_monitor_is_up_when_the_backlog_ends_or_stalls() {
 
         fleet.execute("UPDATE agent_batches SET received_at = received_at - 31000").await;
         assert_eq!(verdict_after(&mut fleet, Lane::Live, 2, stalled, old + 1).await, Verdict::Up);
-        let new = clock::wall_ms() / 1_000 - 1;
+        let new = clock::wall_ms().as_secs() - 1;
         assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 2, ended, new).await, Verdict::Up);
     })
     .await;
@@ -43,11 +44,12 @@ async fn healthy_monitor_is_due_when_its_agent_is_two_intervals_late() {
         let now = tx.now().await.unwrap();
         // The agent is 100 s late.
         for (interval_ms, assigned_at, due) in
-            [(120_000i64, 1, 0), (49_000, 1, 1), (120_000, now, 1)]
+            [(120_000i64, 1, 0), (49_000, 1, 1), (120_000, now.as_millis(), 1)]
         {
             let sql = "UPDATE assignments SET interval_ms = $1, assigned_at = $2";
             tx.execute(sql, params![interval_ms, assigned_at]).await.unwrap();
-            let (fresh, all) = (now - 15_000..=now, (Uuid::nil(), Uuid::max()));
+            let (fresh, all) =
+                (now - TimeDelta::from_secs(15)..=now, (MonitorId::nil(), MonitorId::max()));
             let found = states::due_for_evaluation(&mut tx, fleet.organisation, fresh, all, 9);
             assert_eq!(found.await.unwrap().len(), due, "{interval_ms} {assigned_at}");
         }
@@ -64,13 +66,16 @@ async fn correlator_keeps_its_lease_during_a_pause() {
         for (late_ms, seconds) in [(0, 2), (60_000, 8)] {
             let now = tx.now().await.unwrap();
             let sql = "UPDATE agents SET last_heartbeat_at = $1, complete_through = $2";
-            tx.execute(sql, params![now, now - late_ms]).await.unwrap();
-            let expired = leases::acquire(&mut tx, organisation, "correlator", holder, 0).await;
+            tx.execute(sql, params![now, now - TimeDelta::from_millis(late_ms)]).await.unwrap();
+            let expired =
+                leases::acquire(&mut tx, organisation, "correlator", holder, TimeDelta::ZERO).await;
             let expired = expired.unwrap().unwrap();
             let pause = pause::reserve(&mut tx, &expired, Duration::from_secs(6)).await.unwrap();
             assert_eq!(pause, Duration::from_secs(seconds));
             let sql = "SELECT fence FROM leases WHERE holder = $1 AND held_until > $2";
-            let held = tx.fetch_all(sql, params![holder, now + seconds as i64 * 1_000]).await;
+            let held = tx
+                .fetch_all(sql, params![holder, now + TimeDelta::from_secs(seconds as i64)])
+                .await;
             assert_eq!(held.unwrap().len(), 1);
         }
     })
@@ -93,7 +98,7 @@ async fn record_task_skips_a_mark_that_is_being_renewed() {
         };
         assert_eq!(claimed().await, 1);
         let mut renewal = store.begin().await.unwrap();
-        record::mark_all(&mut renewal, 0, clock::wall_ms()).await.unwrap();
+        record::mark_all(&mut renewal, Timestamp::UNIX_EPOCH, clock::wall_ms()).await.unwrap();
         if renewal.dialect() == Dialect::Sqlite {
             renewal.commit().await.unwrap();
         }

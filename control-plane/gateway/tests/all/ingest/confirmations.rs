@@ -4,7 +4,9 @@ use crate::ingest::fleet::{Fleet, row};
 use bytes::Bytes;
 use hyperverge_control_core::correlation::confirmation::{PER_HOST, PER_ORIGIN};
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::incident::{Ending, IncidentState};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_gateway::ingest::ingest;
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_services::evaluation;
@@ -13,7 +15,6 @@ use hyperverge_control_store::monitors;
 use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 const CONFIRMATIONS: &str = "SELECT COUNT(*) AS n FROM bursts";
 const ROWS: &str = "SELECT COUNT(*) AS n FROM region_states";
@@ -25,9 +26,9 @@ pub(crate) async fn fleet(store: hyperverge_control_store::Store, regions: usize
     fleet
 }
 
-async fn asked(fleet: &Fleet, monitor: Uuid) -> Vec<ConfirmationRound> {
+async fn asked(fleet: &Fleet, monitor: MonitorId) -> Vec<ConfirmationRound> {
     let mut tx = fleet.shared.store.read().await.unwrap();
-    let range = (0, i64::MAX);
+    let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
     confirmations::confirmation(&mut tx, fleet.organisation, monitor, range, 50)
         .await
         .unwrap()
@@ -37,12 +38,12 @@ async fn asked(fleet: &Fleet, monitor: Uuid) -> Vec<ConfirmationRound> {
 /// The answer with this index, started so many milliseconds after the question.
 fn answer(
     confirmation: &ConfirmationRound,
-    monitor: Uuid,
+    monitor: MonitorId,
     index: u32,
     after: i64,
     outcome: Outcome,
 ) -> ResultRow {
-    let started_us = (confirmation.asked_at + after) * 1_000;
+    let started_us = (confirmation.asked_at.as_millis() + after) * 1_000;
     ResultRow {
         burst_id: Bytes::copy_from_slice(confirmation.id.as_bytes()),
         burst_index: index,
@@ -54,7 +55,7 @@ fn answer(
 }
 
 /// Everybody reports a success; then the first region fails once.
-async fn first_failure(fleet: &mut Fleet, monitor: Uuid) -> ConfirmationRound {
+async fn first_failure(fleet: &mut Fleet, monitor: MonitorId) -> ConfirmationRound {
     for probe in 0..fleet.probes.len() {
         fleet.report(probe, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
     }
@@ -178,7 +179,7 @@ async fn what_was_not_asked_of_this_agent_is_refused_and_copies_count_once() {
         let early = answer(&confirmation, monitor, 1, -1, Outcome::Fail);
         let third = answer(&confirmation, monitor, 3, 5, Outcome::Fail);
         let elsewhere = answer(&confirmation, other, 1, 5, Outcome::Fail);
-        let real = std::mem::replace(&mut confirmation.id, Uuid::from_u128(9));
+        let real = std::mem::replace(&mut confirmation.id, ConfirmationId::from_u128(9));
         let invented = answer(&confirmation, monitor, 1, 5, Outcome::Fail);
         let refused = vec![early, third, elsewhere, invented];
         assert_eq!(fleet.report(0, refused).await, (0, 0, 4));
@@ -216,8 +217,9 @@ async fn a_broken_vantage_and_a_broken_host_ask_for_a_few() {
             of_one_host.push(fleet.monitor(&format!("h{index}")).await);
         }
         let slot = fleet.slot;
-        let all =
-            |ids: &[Uuid], slot, outcome| ids.iter().map(|id| row(*id, slot, outcome)).collect();
+        let all = |ids: &[MonitorId], slot, outcome| {
+            ids.iter().map(|id| row(*id, slot, outcome)).collect()
+        };
         for probe in 0..2 {
             fleet.report(probe, all(&monitors, slot, Outcome::Ok)).await;
             fleet.report(probe, all(&of_one_host, slot, Outcome::Ok)).await;

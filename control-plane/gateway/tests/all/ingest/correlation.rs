@@ -2,8 +2,10 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_gateway::ingest::ingest;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::assignments::{self, StoredSet};
@@ -11,12 +13,11 @@ use hyperverge_control_store::intents;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, Outcome, ResultBatch};
 use hyperverge_test_servers::back_ends::on_both;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 const ROWS: &str = "SELECT COUNT(*) AS n FROM region_states";
 
 /// Every probe reports `outcomes` for the next slots.
-async fn all_see(fleet: &mut Fleet, monitor: Uuid, outcomes: &[Outcome]) {
+async fn all_see(fleet: &mut Fleet, monitor: MonitorId, outcomes: &[Outcome]) {
     let slot = fleet.slot;
     for probe in 0..fleet.probes.len() {
         let rows =
@@ -57,7 +58,11 @@ async fn one_region_is_quiet_all_regions_page_once_and_recovery_resolves() {
         fleet.report(0, vec![fail(1)]).await;
         let quiet = fleet.incidents().await.remove(0);
         assert_eq!((quiet.scope, quiet.verdict, quiet.paged), (Scope::Local, Verdict::Up, false));
-        assert_eq!(quiet.started_at, first * 1_000 + 1, "the streak's first observation");
+        assert_eq!(
+            quiet.started_at,
+            Timestamp::from_millis(first * 1_000 + 1),
+            "the streak's first observation"
+        );
 
         fleet.report(1, vec![fail(0), fail(1)]).await;
         fleet.report(2, vec![fail(0), fail(1)]).await;
@@ -219,7 +224,7 @@ async fn completeness_under_an_older_set_is_no_success_of_what_is_asked_now() {
             content_hash: vec![1],
             envelope: vec![1],
             parts: Vec::new(),
-            issued_at: 1,
+            issued_at: Timestamp::from_millis(1),
         };
         let mut tx = fleet.shared.store.begin().await.unwrap();
         assignments::put_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &set)
@@ -238,7 +243,9 @@ async fn completeness_under_an_older_set_is_no_success_of_what_is_asked_now() {
             fleet.send(0, &fleet.seal(0, &batch)).await.unwrap();
             let mut tx = fleet.shared.store.begin().await.unwrap();
             let now = tx.now().await.unwrap();
-            evaluation::evaluate(&mut tx, fleet.organisation, vec![monitor], 0, now).await.unwrap();
+            evaluation::evaluate(&mut tx, fleet.organisation, vec![monitor], TimeDelta::ZERO, now)
+                .await
+                .unwrap();
             tx.commit().await.unwrap();
             assert_eq!(fleet.state(monitor).await.verdict, verdict, "under set {set_version}");
         }

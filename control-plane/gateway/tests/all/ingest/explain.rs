@@ -3,17 +3,18 @@
 use crate::ingest::backtest::{story, tick};
 use crate::ingest::confirmations;
 use crate::ingest::fleet::{Fleet, row};
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_core::explain::asked;
 use hyperverge_control_core::history::{Replay, ReplayPolicy};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::history::{self, Depth};
 use hyperverge_control_store::{incidents, params};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::Value;
-use uuid::Uuid;
 
 /// The API over what the fleet fills, and somebody who may read.
 async fn reader(fleet: &Fleet) -> (App, String) {
@@ -27,7 +28,7 @@ async fn get(app: &App, token: &str, path: &str) -> Value {
 }
 
 /// Each probe in turn sees `outcome` for the next `slots`.
-async fn all_see(fleet: &mut Fleet, monitor: Uuid, slots: i64, outcome: Outcome) {
+async fn all_see(fleet: &mut Fleet, monitor: MonitorId, slots: i64, outcome: Outcome) {
     let from = fleet.slot;
     for probe in 0..fleet.probes.len() {
         let rows = (from..from + slots).map(|slot| row(monitor, slot, outcome)).collect();
@@ -212,7 +213,7 @@ async fn a_time_whose_results_are_gone_is_not_made_up() {
         all_see(&mut fleet, monitor, 3, Outcome::Ok).await;
         let (app, token) = reader(&fleet).await;
         let now = fleet.shared.store.now().await.unwrap();
-        let ago = serde_json::to_value(Timestamp(now - 91 * 86_400_000)).unwrap();
+        let ago = serde_json::to_value(ApiTimestamp::from(now - TimeDelta::from_days(91))).unwrap();
         let path = format!("monitors/{monitor}/explain?at={}", ago.as_str().unwrap());
         let explained = get(&app, &token, &path).await;
         let said = "No notification: no incident of shop was open. The results of that time are \

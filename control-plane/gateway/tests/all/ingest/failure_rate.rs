@@ -3,14 +3,20 @@
 use crate::ingest::fleet::{Fleet, row};
 use crate::ingest::record::{compute, spent};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::charts;
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// Every region reports each of these seconds.
-async fn report(fleet: &mut Fleet, monitor: Uuid, seconds: Range<i64>, fails: fn(i64) -> bool) {
+async fn report(
+    fleet: &mut Fleet,
+    monitor: MonitorId,
+    seconds: Range<i64>,
+    fails: fn(i64) -> bool,
+) {
     for first in seconds.step_by(5) {
         for probe in 0..3 {
             let outcome = |turn| if fails(turn) { Outcome::Fail } else { Outcome::Ok };
@@ -34,14 +40,15 @@ async fn every_third_failure_is_one_warning_until_it_ends() {
 
         report(&mut fleet, monitor, 70..100, |_| false).await;
         let [over] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(over.recovered_at, Some((fleet.slot + 70) * 1_000 + 1));
+        assert_eq!(over.recovered_at, Some(Timestamp::from_millis((fleet.slot + 70) * 1_000 + 1)));
         compute(&fleet).await;
         let time = spent(&fleet, monitor).await;
-        assert_eq!((time.degraded, time.down), (60_000, 0));
+        assert_eq!((time.degraded, time.down), (TimeDelta::from_mins(1), TimeDelta::ZERO));
 
         let mut tx = fleet.shared.store.read().await.unwrap();
-        let range = fleet.slot * 1_000..(fleet.slot + 90) * 1_000;
-        let counts = charts::counts(&mut tx, (fleet.organisation, monitor), &range, i64::MAX).await;
+        let range = Timestamp::from_secs(fleet.slot)..Timestamp::from_secs(fleet.slot + 90);
+        let counts =
+            charts::counts(&mut tx, (fleet.organisation, monitor), &range, Timestamp::MAX).await;
         assert_eq!(counts.unwrap(), (270, 60));
     })
     .await;

@@ -4,6 +4,8 @@ use ed25519_dalek::SigningKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_gateway::ingest::{
     BatchOutcome, IngestHandle, IngestRefusal, Source, ingest,
 };
@@ -20,7 +22,6 @@ use hyperverge_protocol::wire::{Envelope, Lane, Outcome, RefusalCode, ResultBatc
 use prost::Message;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 pub(crate) struct Probe {
     pub(crate) key: SigningKey,
@@ -30,7 +31,7 @@ pub(crate) struct Probe {
 
 pub(crate) struct Fleet {
     pub(crate) shared: Arc<Shared>,
-    pub(crate) organisation: Uuid,
+    pub(crate) organisation: OrganisationId,
     pub(crate) probes: Vec<Probe>,
     pub(crate) ingest: IngestHandle,
     /// The second that is over: its slot of every monitor is due and done.
@@ -56,7 +57,7 @@ impl Fleet {
         let stop = CancellationToken::new();
         let (ingest, running) = ingest(shared.clone(), stop.clone());
         tokio::spawn(running);
-        let slot = now / 1_000 - 100;
+        let slot = now.as_secs() - 100;
         let mut fleet = Self { shared, organisation, probes: Vec::new(), ingest, slot, stop };
         for index in 0..regions {
             fleet.enrol(index as u8).await;
@@ -68,7 +69,9 @@ impl Fleet {
         let region = clock::new_id();
         let mut tx = self.shared.store.begin().await.unwrap();
         let name = format!("region-{index}");
-        regions::insert(&mut tx, self.organisation, region, &name, 1).await.unwrap();
+        regions::insert(&mut tx, self.organisation, region, &name, Timestamp::from_millis(1))
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
         self.enrol_in(region, index).await;
     }
@@ -78,7 +81,7 @@ impl Fleet {
         self.enrol_in(self.probes[probe].source.region_id, index).await;
     }
 
-    async fn enrol_in(&mut self, region: Uuid, index: u8) {
+    async fn enrol_in(&mut self, region: RegionId, index: u8) {
         let key = SigningKey::from_bytes(&[index + 1; 32]);
         let public_key = key.verifying_key();
         let agent_id = Fingerprint::of(&public_key).to_string();
@@ -91,7 +94,7 @@ impl Fleet {
             host_name: "probe",
             version: "0.1.0",
         };
-        agents::enroll(&mut tx, &new, 1).await.unwrap();
+        agents::enroll(&mut tx, &new, Timestamp::from_millis(1)).await.unwrap();
         tx.commit().await.unwrap();
         let source = Source {
             organisation_id: self.organisation,
@@ -105,12 +108,12 @@ impl Fleet {
     }
 
     /// A monitor of every region, each second, from the fleet's slot on.
-    pub(crate) async fn monitor(&self, name: &str) -> Uuid {
+    pub(crate) async fn monitor(&self, name: &str) -> MonitorId {
         self.monitor_of(name, "https://example.com/").await
     }
 
     /// The same, of this target.
-    pub(crate) async fn monitor_of(&self, name: &str, target: &str) -> Uuid {
+    pub(crate) async fn monitor_of(&self, name: &str, target: &str) -> MonitorId {
         let json = format!(
             r#"{{"name": "{name}", "target": "{target}", "interval": "1s",
                 "timeout": "1s", "policy": {{"stale_after": "1h"}}}}"#
@@ -118,9 +121,16 @@ impl Fleet {
         let spec = MonitorSpec::from_json(json.as_bytes()).unwrap();
         let id = clock::new_id();
         let mut tx = self.shared.store.begin().await.unwrap();
-        monitors::insert(&mut tx, &self.shared.keys, self.organisation, id, &spec, 1)
-            .await
-            .unwrap();
+        monitors::insert(
+            &mut tx,
+            &self.shared.keys,
+            self.organisation,
+            id,
+            &spec,
+            Timestamp::from_millis(1),
+        )
+        .await
+        .unwrap();
         for probe in &self.probes {
             let assignment = Assignment {
                 monitor_id: id,
@@ -128,9 +138,9 @@ impl Fleet {
                 agent_id: probe.source.agent_id.clone(),
                 revision: 1,
                 first_slot: self.slot,
-                anchor_ms: 0,
-                interval_ms: 1_000,
-                assigned_at: 1,
+                anchor_ms: Timestamp::UNIX_EPOCH,
+                interval_ms: TimeDelta::from_secs(1),
+                assigned_at: Timestamp::from_millis(1),
                 ended_at: None,
                 last_slot: None,
                 predecessor_through: None,
@@ -191,7 +201,7 @@ impl Fleet {
         tx.commit().await.unwrap();
     }
 
-    pub(crate) async fn state(&self, monitor: Uuid) -> MonitorState {
+    pub(crate) async fn state(&self, monitor: MonitorId) -> MonitorState {
         let mut tx = self.shared.store.begin().await.unwrap();
         states::lock(&mut tx, self.organisation, vec![monitor]).await.unwrap().remove(0)
     }
@@ -210,7 +220,7 @@ pub(crate) fn code(refused: &Result<BatchOutcome, IngestRefusal>) -> RefusalCode
     refused.as_ref().expect_err("a refusal").0.code()
 }
 
-pub(crate) fn row(monitor: Uuid, slot: i64, outcome: Outcome) -> ResultRow {
+pub(crate) fn row(monitor: MonitorId, slot: i64, outcome: Outcome) -> ResultRow {
     let reason = match outcome {
         Outcome::Ok => "",
         Outcome::Degraded => "latency",

@@ -2,35 +2,38 @@
 
 use super::fleet::{Fleet, row};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::evaluate_and_recheck;
 use hyperverge_control_store::states::{self, Outlook};
 use hyperverge_control_store::{Dialect, monitors};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
-const HOUR_MS: i64 = 3_600_000;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
-async fn see(fleet: &mut Fleet, monitors: &[Uuid], outcome: Outcome) {
+async fn see(fleet: &mut Fleet, monitors: &[MonitorId], outcome: Outcome) {
     let rows = monitors.iter().map(|id| row(*id, fleet.slot, outcome)).collect();
     fleet.report(0, rows).await;
     fleet.slot += 1;
 }
 
 /// Evaluates the monitors that are due if an agent may be `lag_ms` behind, and returns them.
-async fn sweep(fleet: &Fleet, lag_ms: i64) -> Vec<Uuid> {
+async fn sweep(fleet: &Fleet, lag_ms: TimeDelta) -> Vec<MonitorId> {
     let mut tx = fleet.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let due = states::due_for_evaluation(
         &mut tx,
         fleet.organisation,
         now - lag_ms..=now,
-        (Uuid::nil(), Uuid::max()),
+        (MonitorId::nil(), MonitorId::max()),
         99,
     )
     .await
     .unwrap();
-    evaluate_and_recheck(&mut tx, fleet.organisation, due.clone(), 0, now).await.unwrap();
+    evaluate_and_recheck(&mut tx, fleet.organisation, due.clone(), TimeDelta::ZERO, now)
+        .await
+        .unwrap();
     tx.commit().await.unwrap();
     due
 }
@@ -49,7 +52,7 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
         assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "the change has looked ahead");
         see(&mut fleet, &all, Outcome::Fail).await;
         assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "another failure is no change");
-        assert_eq!(sweep(&fleet, 0).await, all, "their agent is late");
+        assert_eq!(sweep(&fleet, TimeDelta::ZERO).await, all, "their agent is late");
 
         fleet.execute("UPDATE monitor_states SET unchanged_until = unchanged_until + 3600000").await;
         assert_eq!(sweep(&fleet, HOUR_MS).await, all, "the clock was set back");
@@ -58,13 +61,13 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
         assert_eq!(fleet.state(all[0]).await.verdict, Verdict::Down);
         let (mut tx, keys) = (fleet.shared.store.begin().await.unwrap(), &fleet.shared.keys);
         let spec = monitors::get(&mut tx, fleet.organisation, all[1]).await.unwrap().unwrap().spec;
-        monitors::replace(&mut tx, keys, fleet.organisation, all[1], 2, &spec, 2).await.unwrap();
+        monitors::replace(&mut tx, keys, fleet.organisation, all[1], 2, &spec, Timestamp::from_millis(2)).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(sweep(&fleet, HOUR_MS).await, all[..2], "one recovers, and one was edited");
 
         // Their results are valid for an hour, of which less than a minute is left.
         fleet.execute("UPDATE region_states SET observed_at = observed_at - 3450000").await;
-        sweep(&fleet, 0).await;
+        sweep(&fleet, TimeDelta::ZERO).await;
         let until_stale = "SELECT COUNT(*) AS n FROM monitor_states m JOIN region_states r
             ON r.monitor_id = m.monitor_id AND m.unchanged_until BETWEEN 1 AND r.observed_at + 3600000
             JOIN monitors s ON s.id = m.monitor_id AND s.revision = 1";
@@ -124,7 +127,7 @@ async fn repeated_failures_count_as_in_an_evaluation() {
         for (outcomes, times) in rounds {
             for time in 0..times {
                 let mut tx = fleet.shared.store.begin().await.unwrap();
-                let until = tx.now().await.unwrap() + 50_000;
+                let until = tx.now().await.unwrap() + TimeDelta::from_secs(50);
                 if time > 2 {
                     states::set_outlooks(
                         &mut tx,
@@ -161,7 +164,7 @@ async fn repeated_failure_does_not_read_its_monitor() {
         }
         fleet.execute("UPDATE monitors SET open_spec = '{}'").await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        let until = tx.now().await.unwrap() + 50_000;
+        let until = tx.now().await.unwrap() + TimeDelta::from_secs(50);
         states::set_outlooks(&mut tx, fleet.organisation, &[Outlook::unchanged(shop[0], until)])
             .await
             .unwrap();
@@ -185,7 +188,7 @@ async fn sweep_leaves_out_a_monitor_that_results_have_locked() {
         let mut tx = store.begin().await.unwrap();
         let locked =
             states::lock_available(&mut tx, fleet.organisation, both.clone()).await.unwrap();
-        let locked: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
+        let locked: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
         assert_eq!(locked, both[usize::from(held.is_some())..]);
     })
     .await;

@@ -1,11 +1,11 @@
 //! A batch is stored once, under its number, and only as its agent signed it.
 
 use crate::ingest::fleet::{Fleet, agent_bytes, code, row};
+use hyperverge_control_core::ids::{AgentSessionId, MonitorId};
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_protocol::limits::BATCH_ROWS;
 use hyperverge_protocol::wire::{Lane, Outcome, RefusalCode, ResultBatch};
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
 const RESULTS: &str = "SELECT COUNT(*) AS n FROM checks";
 
@@ -115,7 +115,7 @@ async fn a_row_nobody_asked_for_is_refused_and_the_rest_stands() {
         let slot = fleet.slot;
         let rows = vec![
             row(monitor, slot, Outcome::Ok),
-            row(Uuid::from_u128(5), slot, Outcome::Fail),
+            row(MonitorId::from_u128(5), slot, Outcome::Fail),
             row(monitor, slot + 200, Outcome::Fail),
             row(monitor, slot + 1, Outcome::Ok),
         ];
@@ -134,7 +134,7 @@ async fn batch_of_a_replaced_session_leaves_its_number_to_the_new_one() {
         let old = fleet.batch(0, vec![row(monitor, slot, Outcome::Ok)]);
         fleet.execute("UPDATE agents SET session_id = organisation_id").await;
         assert_eq!(code(&fleet.send(0, &fleet.seal(0, &old)).await), RefusalCode::Busy);
-        fleet.probes[0].source.session_id = Some(fleet.organisation);
+        fleet.probes[0].source.session_id = Some(AgentSessionId::max());
         let new = ResultBatch { rows: vec![row(monitor, slot + 1, Outcome::Ok)], ..old };
         assert_eq!(fleet.send(0, &fleet.seal(0, &new)).await.unwrap().stored, 1);
     })

@@ -3,9 +3,11 @@
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::{BootId, MonitorId, ProcessId};
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::results::Boot;
+use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_services::evaluation;
@@ -22,7 +24,7 @@ use uuid::Uuid;
 /// A region reports these seconds after the fleet's slot, and fails within `outage`.
 pub(super) async fn report(
     fleet: &mut Fleet,
-    (probe, monitor): (usize, Uuid),
+    (probe, monitor): (usize, MonitorId),
     seconds: Range<i64>,
     outage: &Range<i64>,
 ) {
@@ -31,7 +33,12 @@ pub(super) async fn report(
     fleet.report(probe, rows).await;
 }
 
-async fn all_report(fleet: &mut Fleet, monitor: Uuid, seconds: Range<i64>, outage: &Range<i64>) {
+async fn all_report(
+    fleet: &mut Fleet,
+    monitor: MonitorId,
+    seconds: Range<i64>,
+    outage: &Range<i64>,
+) {
     for probe in 0..fleet.probes.len() {
         report(fleet, (probe, monitor), seconds.clone(), outage).await;
     }
@@ -40,13 +47,14 @@ async fn all_report(fleet: &mut Fleet, monitor: Uuid, seconds: Range<i64>, outag
 /// Computes what is marked, as if its wait were over.
 pub(super) async fn compute(fleet: &Fleet) {
     fleet.execute("UPDATE outdated_records SET due_at = 0, marked_at = marked_at - 20000").await;
-    assert!(tasks::record::round(&fleet.shared, Uuid::max()).await.unwrap());
+    assert!(tasks::record::round(&fleet.shared, ProcessId::max()).await.unwrap());
 }
 
 /// The time of the first 90 seconds.
-pub(super) async fn spent(fleet: &Fleet, monitor: Uuid) -> TimeSpent {
+pub(super) async fn spent(fleet: &Fleet, monitor: MonitorId) -> TimeSpent {
     let mut tx = fleet.shared.store.read().await.unwrap();
-    let range = fleet.slot * 1_000 + 1..(fleet.slot + 90) * 1_000 + 1;
+    let start = Timestamp::from_secs(fleet.slot) + TimeDelta::MILLISECOND;
+    let range = start..start + TimeDelta::from_secs(90);
     let changes = uptime::changes(&mut tx, fleet.organisation, vec![monitor], &range).await;
     Timeline::of(&changes.unwrap().remove(&monitor).unwrap_or_default()).spent(range)
 }
@@ -73,9 +81,9 @@ async fn outage_in_a_backlog_gets_its_time_and_one_incident() {
 
         for _ in 0..2 {
             compute(&fleet).await;
-            assert_eq!(spent(&fleet, monitor).await.down, 30_000);
+            assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(30));
             let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
-            assert_eq!(incident.recovered_at, Some(incident.started_at + 30_000));
+            assert_eq!(incident.recovered_at, Some(incident.started_at + TimeDelta::from_secs(30)));
             let late = "shop is up again after 30s; it was: connection refused. This comes late, \
                 because the agents could not deliver their results earlier";
             assert_eq!(incident.summary, late);
@@ -88,7 +96,7 @@ async fn outage_in_a_backlog_gets_its_time_and_one_incident() {
                 .await;
         }
         let mut tx = fleet.shared.store.read().await.unwrap();
-        let at = (fleet.slot + 30) * 1_000;
+        let at = Timestamp::from_secs(fleet.slot + 30);
         let found = record::correction_at(&mut tx, fleet.organisation, monitor, at).await.unwrap();
         assert_eq!(found.unwrap().0.after, Some(Verdict::Down));
     })
@@ -108,9 +116,9 @@ async fn end_of_an_outage_waits_for_the_backlog_and_has_the_true_time() {
 
         all_report(&mut fleet, monitor, 10..90, &outage).await;
         compute(&fleet).await;
-        assert_eq!(spent(&fleet, monitor).await.down, 35_000);
+        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(35));
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(incident.recovered_at, Some(incident.started_at + 35_000));
+        assert_eq!(incident.recovered_at, Some(incident.started_at + TimeDelta::from_secs(35)));
         assert!(incident.summary.starts_with("shop is up again after 35s;"), "{incident:?}");
         assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, false)]);
     })
@@ -135,7 +143,7 @@ async fn record_that_stops_before_the_recovery_does_not_release_the_end() {
         compute(&fleet).await;
         assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, false)]);
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(incident.recovered_at, Some(incident.started_at + 80_000));
+        assert_eq!(incident.recovered_at, Some(incident.started_at + TimeDelta::from_secs(80)));
     })
     .await;
 }
@@ -179,9 +187,9 @@ async fn late_results_correct_the_incident_of_a_deleted_monitor() {
 
         all_report(&mut fleet, monitor, 10..99, &outage).await;
         compute(&fleet).await;
-        assert_eq!(spent(&fleet, monitor).await.down, 35_000);
+        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(35));
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(incident.recovered_at, Some(incident.started_at + 35_000));
+        assert_eq!(incident.recovered_at, Some(incident.started_at + TimeDelta::from_secs(35)));
     })
     .await;
 }
@@ -200,9 +208,12 @@ async fn recovery_in_a_backlog_splits_the_open_incident() {
         compute(&fleet).await;
 
         let [open, over] = &fleet.incidents().await[..] else { panic!("two incidents") };
-        assert_eq!(over.recovered_at, Some(over.started_at + 35_000));
+        assert_eq!(over.recovered_at, Some(over.started_at + TimeDelta::from_secs(35)));
         assert!(over.summary.contains(". It failed again at "), "{over:?}");
-        assert_eq!((open.started_at, open.resolved_at), (over.started_at + 65_000, None));
+        assert_eq!(
+            (open.started_at, open.resolved_at),
+            (over.started_at + TimeDelta::from_secs(65), None)
+        );
         let both = [(NoticeKind::Opened, false), (NoticeKind::Resolved, false)];
         assert_eq!(waiting(&fleet).await, both);
     })
@@ -239,7 +250,11 @@ async fn regions_that_catch_up_in_turn_do_not_flap() {
         compute(&fleet).await;
         let incidents = fleet.incidents().await;
         for incident in &incidents {
-            assert_eq!(incident.recovered_at, Some(incident.started_at + 30_000), "{incident:?}");
+            assert_eq!(
+                incident.recovered_at,
+                Some(incident.started_at + TimeDelta::from_secs(30)),
+                "{incident:?}"
+            );
         }
         assert_eq!(incidents.iter().filter(|it| it.verdict == Verdict::Down).count(), 1);
     })
@@ -297,7 +312,7 @@ async fn counted_successes_are_up_time() {
         });
         fleet.send(0, &fleet.seal(0, &batch)).await.unwrap();
         compute(&fleet).await;
-        assert_eq!(spent(&fleet, monitor).await.down, 9_999);
+        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_millis(9_999));
     })
     .await;
 }
@@ -310,7 +325,7 @@ async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
         for seconds in [0..10, 90..99, 10..90] {
             all_report(&mut fleet, monitor, seconds, &outage).await;
         }
-        assert_eq!(spent(&fleet, monitor).await.down, 0);
+        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::ZERO);
         const MIGRATED: &str =
             "UPDATE outdated_records SET is_upgrade = TRUE, cause = 'upgrade', from_at = 0";
         fleet.execute(MIGRATED).await;
@@ -318,8 +333,8 @@ async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
             SET created_at = (SELECT MIN(first_slot) * 1000 FROM assignments)";
         fleet.execute(CREATED).await;
         compute(&fleet).await;
-        while tasks::record::round(&fleet.shared, Uuid::max()).await.unwrap() {}
-        assert_eq!(spent(&fleet, monitor).await.down, 30_000);
+        while tasks::record::round(&fleet.shared, ProcessId::max()).await.unwrap() {}
+        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(30));
         assert_eq!(waiting(&fleet).await, []);
     })
     .await;
@@ -328,8 +343,8 @@ async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
 /// Packs every check that may be packed.
 async fn pack(fleet: &Fleet) {
     let mut tx = fleet.shared.store.begin().await.unwrap();
-    for series in compaction::due(&mut tx, i64::MAX, 100).await.unwrap() {
-        let packed = compaction::pack(&mut tx, &series, i64::MAX, 1_000).await.unwrap();
+    for series in compaction::due(&mut tx, Timestamp::MAX, 100).await.unwrap() {
+        let packed = compaction::pack(&mut tx, &series, TimestampMicros::MAX, 1_000).await.unwrap();
         compaction::write(&mut tx, packed, clock::wall_ms()).await.unwrap();
     }
     tx.commit().await.unwrap();
@@ -362,7 +377,11 @@ async fn history_is_the_same_in_any_order_and_after_packing() {
             }
             compute(&fleet).await;
             let before = spent(&fleet, monitor).await;
-            assert_eq!((before.down, before.up), (down, 90_000 - down), "seed {seed}");
+            assert_eq!(
+                (before.down.as_millis(), before.up.as_millis()),
+                (down, 90_000 - down),
+                "seed {seed}"
+            );
 
             pack(&fleet).await;
             fleet.execute("UPDATE verdicts SET verdict = 'degraded'").await;
@@ -380,7 +399,10 @@ async fn outage_after_a_reboot_is_dated_by_the_next_session() {
         let mut fleet = Fleet::new(store, 1).await;
         let (monitor, outage) = (fleet.monitor("shop").await, 20..50);
         all_report(&mut fleet, monitor, 0..10, &outage).await;
-        let boot = Boot { id: Uuid::from_bytes([1; 16]), at: fleet.slot * 1_000 + 300 };
+        let boot = Boot {
+            id: BootId::from_uuid(Uuid::from_bytes([1; 16])),
+            at: Timestamp::from_millis(fleet.slot * 1_000 + 300),
+        };
         fleet.probes[0].source.boot = Some(boot);
         let outcome = |second| if outage.contains(&second) { Outcome::Fail } else { Outcome::Ok };
         let mut batch = fleet.batch(0, (10..90).map(|it| row(monitor, it, outcome(it))).collect());
@@ -388,9 +410,9 @@ async fn outage_after_a_reboot_is_dated_by_the_next_session() {
         assert_eq!(fleet.send(0, &fleet.seal(0, &batch)).await.unwrap().stored, 80);
         all_report(&mut fleet, monitor, 90..99, &outage).await;
         compute(&fleet).await;
-        assert_eq!(spent(&fleet, monitor).await.down, 30_000);
+        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(30));
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(incident.started_at, boot.at + 20_001);
+        assert_eq!(incident.started_at, boot.at + TimeDelta::from_millis(20_001));
     })
     .await;
 }

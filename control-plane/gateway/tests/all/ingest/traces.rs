@@ -1,6 +1,7 @@
 //! Which traces an incident gets, and who may answer them.
 
 use crate::ingest::fleet::{Fleet, row};
+use hyperverge_control_core::ids::TraceId;
 use hyperverge_control_core::trace::Path;
 use hyperverge_control_scheduler::traces::{Examined, round};
 use hyperverge_control_store::traces;
@@ -42,7 +43,9 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
         // Only the first order is this agent's.
         for order in &orders {
             let agent = &orders[0].agent_id;
-            traces::answer(&mut tx, fleet.organisation, agent, order.id, &path).await.unwrap();
+            traces::answer(&mut tx, fleet.organisation, agent, TraceId::from_uuid(order.id), &path)
+                .await
+                .unwrap();
         }
         tx.commit().await.unwrap();
         assert_eq!(fleet.count(ANSWERS).await, 2, "that one, and the old agent's");

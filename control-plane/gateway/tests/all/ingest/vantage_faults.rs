@@ -6,7 +6,9 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::backtest::Question;
 use hyperverge_control_core::correlation::{Evaluation, RegionState, Verdict};
 use hyperverge_control_core::history::{Replay, ReplayPolicy};
+use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::{Correlator, round};
 use hyperverge_control_services::backtest::backtest;
 use hyperverge_control_store::history::{self, Depth};
@@ -14,7 +16,6 @@ use hyperverge_control_store::{monitors, params, states};
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
 /// Monitors of each agent of the region at fault: one in four may stay bad and it is believed.
 const MONITORS: usize = 4;
@@ -23,11 +24,11 @@ const MONITORS: usize = 4;
 struct Broken {
     fleet: Fleet,
     /// Of the correlator's lease.
-    holder: Uuid,
+    holder: ProcessId,
     /// The first of each agent's stays bad for longest.
-    monitors: Vec<Uuid>,
+    monitors: Vec<MonitorId>,
     /// The vote of each monitor, as it was at a time.
-    seen: Vec<(i64, Uuid, Evaluation)>,
+    seen: Vec<(Timestamp, MonitorId, Evaluation)>,
 }
 
 impl Broken {
@@ -74,10 +75,10 @@ impl Broken {
     }
 
     /// Everybody reports `slots` slots; the agents at fault see `bad` of these.
-    async fn report(&mut self, slots: i64, bad: &[Uuid]) {
+    async fn report(&mut self, slots: i64, bad: &[MonitorId]) {
         let from = self.fleet.slot;
         for probe in 0..self.fleet.probes.len() {
-            let own: Vec<Uuid> = match probe {
+            let own: Vec<MonitorId> = match probe {
                 0 => self.monitors[MONITORS..].to_vec(),
                 3 => self.monitors[..MONITORS].to_vec(),
                 _ => self.monitors.clone(),
@@ -173,13 +174,13 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
 
 impl Broken {
     /// What the policy makes of it, until everything has waited long enough.
-    async fn question(&self, monitor: Uuid) -> Question {
+    async fn question(&self, monitor: MonitorId) -> Question {
         let mut tx = self.fleet.shared.store.read().await.unwrap();
         let organisation = self.fleet.organisation;
         let known = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
         let now = tx.now().await.unwrap();
         let (proposed, present) = (known.spec.clone(), known.spec);
-        let (from, until) = (now - 600_000, now + 60_000);
-        Question { proposed, present, from, until, group_wait_ms: 10_000 }
+        let (from, until) = (now - TimeDelta::from_mins(10), now + TimeDelta::from_mins(1));
+        Question { proposed, present, from, until, group_wait_ms: TimeDelta::from_secs(10) }
     }
 }

@@ -3,20 +3,21 @@
 use crate::ingest::fleet::{Fleet, row};
 use crate::ingest::record::{compute, report, spent};
 use hyperverge_control_core::correlation::{NoVote, Verdict};
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::states;
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
-use uuid::Uuid;
 
-async fn no_votes(fleet: &Fleet, monitor: Uuid) -> Vec<Option<NoVote>> {
+async fn no_votes(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<NoVote>> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
     let seen = states::monitor_regions(&mut tx, fleet.organisation, monitor, now).await.unwrap();
     seen.unwrap().items.iter().map(|item| item.no_vote).collect()
 }
 
-async fn refuse(fleet: &mut Fleet, monitor: Uuid, seconds: std::ops::Range<i64>) {
+async fn refuse(fleet: &mut Fleet, monitor: MonitorId, seconds: std::ops::Range<i64>) {
     let rows = seconds.map(|second| row(monitor, fleet.slot + second, Outcome::Policy)).collect();
     fleet.report(1, rows).await;
 }
@@ -38,7 +39,7 @@ async fn region_that_never_could_check_has_no_vote() {
         );
         report(&mut fleet, (0, monitor), 30..99, &(20..65)).await;
         compute(&fleet).await;
-        assert_eq!(spent(&fleet, monitor).await.down, 45_000);
+        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(45));
     })
     .await;
 }

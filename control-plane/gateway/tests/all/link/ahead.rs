@@ -5,6 +5,7 @@ use crate::link::site::Site;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_gateway::ingest;
 use hyperverge_control_gateway::link::Submit;
 use hyperverge_control_services::shared::Shared;
@@ -114,7 +115,7 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
             content_hash: vec![1],
             envelope: vec![],
             parts: vec![],
-            issued_at: 70,
+            issued_at: Timestamp::from_millis(70),
         };
         let (organisation, id) = (site.organisation, agent.id());
         assignments::put_set(&mut tx, &site.shared.keys, organisation, &id, &set).await.unwrap();
@@ -124,7 +125,14 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
             link.send(agent_frame::Body::Hello(Hello { set_version: held, ..agent.hello() })).await;
             assert!(matches!(link.receive().await, Some(Body::Welcome(_))));
             let mut tx = store.begin().await.unwrap();
-            let agents = assignments::due_for_renewal(&mut tx, organisation, 1, 100).await.unwrap();
+            let agents = assignments::due_for_renewal(
+                &mut tx,
+                organisation,
+                Timestamp::from_millis(1),
+                Timestamp::from_millis(100),
+            )
+            .await
+            .unwrap();
             assert_eq!(agents.contains(&id), due, "{held}");
             let lanes = lock_lanes(&mut tx, vec![id.clone()]).await.unwrap();
             let content = lanes[&(id.clone(), 1)].content_version;
@@ -133,7 +141,8 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
         let row = "SELECT version AS n FROM assignment_sets";
         assert_eq!(site.number(row).await, Some(70));
         let mut tx = store.begin().await.unwrap();
-        let renewed = assignments::StoredSet { version: 200, issued_at: 200, ..set };
+        let renewed =
+            assignments::StoredSet { version: 200, issued_at: Timestamp::from_millis(200), ..set };
         assignments::put_set(&mut tx, &site.shared.keys, organisation, &id, &renewed)
             .await
             .unwrap();

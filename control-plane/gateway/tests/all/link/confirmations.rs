@@ -3,15 +3,16 @@
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{Site, eventually};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::ConfirmationId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_store::confirmations::{self, NewConfirmation};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{BurstOrder, control_frame::Body};
 use prost::Message;
-use uuid::Uuid;
 
 /// Asks a burst of these agents, each in a region of its own, and signs it.
-async fn order(site: &Site, agents: &[&FakeAgent]) -> Uuid {
+async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
     let mut tx = site.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let id = clock::new_id();
@@ -24,7 +25,7 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> Uuid {
         host: "example.com".into(),
         failures: 2,
         asked_at: now,
-        expires_at: now + 60_000,
+        expires_at: now + TimeDelta::from_mins(1),
     };
     let regions: Vec<_> = agents.iter().map(|agent| (clock::new_id(), agent.id())).collect();
     confirmations::ask(&mut tx, site.organisation, &new, &regions).await.unwrap();
@@ -33,13 +34,13 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> Uuid {
     id
 }
 
-fn opened(site: &Site, agent: &FakeAgent, body: Option<Body>) -> Uuid {
+fn opened(site: &Site, agent: &FakeAgent, body: Option<Body>) -> ConfirmationId {
     let Some(Body::Burst(sealed)) = body else { panic!("an order: {body:?}") };
     let key = &site.shared.keys.for_token().assignment;
     let payload = envelope::open(Purpose::BurstOrder, &sealed, key).unwrap();
     let order = BurstOrder::decode(payload.clone()).unwrap();
     assert_eq!(hex::encode(&order.agent_id), agent.id());
-    Uuid::from_slice(&order.burst_id).unwrap()
+    ConfirmationId::from_slice(&order.burst_id).unwrap()
 }
 
 #[tokio::test]

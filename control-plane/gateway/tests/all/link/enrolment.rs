@@ -2,6 +2,7 @@
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{Site, acknowledge_all};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
 use hyperverge_protocol::identity;
 use hyperverge_protocol::wire::{RefusalCode, agent_frame, control_frame::Body};
@@ -24,7 +25,7 @@ fn code(body: &Body) -> Option<RefusalCode> {
 async fn a_token_enrols_one_key_and_answers_it_the_same_way_again() {
     let site = Site::start().await;
     let agent = FakeAgent::new(site.address, site.pin());
-    let secret = site.token("eu-west", 3_600_000).await;
+    let secret = site.token("eu-west", TimeDelta::from_hours(1)).await;
     let first = try_enroll(&agent, secret.clone()).await;
     let Body::Enrolled(enrolled) = &first else { panic!("{first:?}") };
     assert_eq!(enrolled.region, "eu-west");
@@ -43,7 +44,7 @@ async fn a_token_enrols_one_key_and_answers_it_the_same_way_again() {
 async fn expired_unknown_and_malformed_tokens_are_told_apart() {
     let site = Site::start().await;
     let agent = FakeAgent::new(site.address, site.pin());
-    let expired = site.token("eu-west", -1).await;
+    let expired = site.token("eu-west", TimeDelta::from_millis(-1)).await;
     assert_eq!(code(&try_enroll(&agent, expired).await), Some(RefusalCode::TokenExpired));
     assert_eq!(code(&try_enroll(&agent, vec![9; 32]).await), Some(RefusalCode::TokenUnknown));
     let Body::Refusal(short) = try_enroll(&agent, vec![9; 31]).await else { panic!() };
@@ -75,7 +76,7 @@ async fn who_guesses_tokens_has_to_wait() {
 async fn of_many_racing_for_one_token_exactly_one_wins() {
     on_both(async |store| {
         let site = Site::over(store, acknowledge_all()).await;
-        let secret = site.token("eu-west", 3_600_000).await;
+        let secret = site.token("eu-west", TimeDelta::from_hours(1)).await;
         let racers: Vec<_> = (0..8).map(|_| FakeAgent::new(site.address, site.pin())).collect();
         let races = racers.iter().map(|agent| try_enroll(agent, secret.clone()));
         let answers = futures_util::future::join_all(races).await;
@@ -100,7 +101,10 @@ async fn one_key_racing_with_itself_is_one_agent() {
     on_both(async |store| {
         let site = Site::over(store, acknowledge_all()).await;
         let agent = FakeAgent::new(site.address, site.pin());
-        let tokens = [site.token("eu-west", 3_600_000).await, site.token("eu-west", 60_000).await];
+        let tokens = [
+            site.token("eu-west", TimeDelta::from_hours(1)).await,
+            site.token("eu-west", TimeDelta::from_mins(1)).await,
+        ];
         let races = (0..6).map(|n| try_enroll(&agent, tokens[n % 2].clone()));
         for answer in futures_util::future::join_all(races).await {
             assert!(matches!(answer, Body::Enrolled(_)), "{answer:?}");
@@ -116,12 +120,12 @@ async fn one_key_racing_with_itself_is_one_agent() {
 async fn a_key_does_not_move_and_does_not_come_back_from_revocation() {
     let site = Site::start().await;
     let agent = site.enrolled_agent("eu-west").await;
-    let elsewhere = site.token("us-east", 3_600_000).await;
+    let elsewhere = site.token("us-east", TimeDelta::from_hours(1)).await;
     let Body::Refusal(refusal) = try_enroll(&agent, elsewhere).await else { panic!() };
     assert!(refusal.message.contains("eu-west"), "{}", refusal.message);
 
     site.execute("UPDATE agents SET state = 'revoked', state_reason = 'stolen'").await;
-    let fresh = site.token("eu-west", 3_600_000).await;
+    let fresh = site.token("eu-west", TimeDelta::from_hours(1)).await;
     let Body::Refusal(refusal) = try_enroll(&agent, fresh).await else { panic!() };
     assert_eq!(refusal.code(), RefusalCode::Revoked);
     assert_eq!(refusal.message, "this agent is revoked: stolen");

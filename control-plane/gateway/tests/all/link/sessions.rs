@@ -3,6 +3,7 @@
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{Site, eventually, soon};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::wire::{
     Goodbye, Heartbeat, Lane, RefusalCode, agent_frame, control_frame::Body,
 };
@@ -19,7 +20,11 @@ async fn a_welcome_says_the_time_the_region_and_the_expected_numbers() {
     assert_eq!(numbers, [(Lane::Live, 1), (Lane::Backlog, 42)]);
     assert_eq!(welcome.boot_time_ms, 77);
     assert_eq!(welcome.region, "eu-west");
-    assert!((before - 50..=after + 50).contains(&welcome.control_time_ms), "{welcome:?}");
+    assert!(
+        (before - TimeDelta::from_millis(50)..=after + TimeDelta::from_millis(50))
+            .contains(&Timestamp::from_millis(welcome.control_time_ms)),
+        "{welcome:?}"
+    );
     assert_eq!(site.shared.metrics.link_agents_connected.get(), 1);
     let said = "SELECT COUNT(*) AS n FROM agents WHERE version = '0.1.0' AND host_name = 'probe-1'
         AND capabilities LIKE '%probe:http%' AND session_id IS NOT NULL
@@ -55,14 +60,14 @@ async fn heartbeats_are_answered_with_the_databases_time_and_noted() {
     site.execute("UPDATE agents SET last_heartbeat_at = 0").await;
     let heartbeat = Heartbeat {
         boot_time_ms: 123,
-        wall_time_ms: clock::wall_ms() - 3_600_000,
+        wall_time_ms: (clock::wall_ms() - TimeDelta::from_hours(1)).as_millis(),
         ..Heartbeat::default()
     };
     link.send(agent_frame::Body::Heartbeat(heartbeat)).await;
     let Some(Body::Heartbeat(reply)) = link.receive().await else { panic!("no reply") };
     let now = site.shared.store.now().await.unwrap();
     assert_eq!(reply.boot_time_ms, 123);
-    assert!((now - reply.control_time_ms).abs() < 5_000, "{reply:?} at {now}");
+    assert!((now.as_millis() - reply.control_time_ms).abs() < 5_000, "{reply:?} at {now}");
     assert!(reply.backlog_credit > 0);
     let noted = "SELECT COUNT(*) AS n FROM agents
         WHERE last_heartbeat_at > 0 AND wall_skew_ms BETWEEN -3700000 AND -3500000";

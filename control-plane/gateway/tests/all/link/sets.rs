@@ -1,6 +1,7 @@
 //! Signed sets reach the agents they are for, from whichever replica stored them.
 
 use crate::link::site::{Site, eventually};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, StoredSet};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{
@@ -17,7 +18,7 @@ async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
         content_hash: vec![1],
         envelope: envelope.encode_to_vec(),
         parts: parts.iter().map(|part| part.to_vec()).collect(),
-        issued_at: version,
+        issued_at: Timestamp::from_millis(version),
     };
     let mut tx = site.shared.store.begin().await.unwrap();
     assert!(

@@ -5,6 +5,8 @@ use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, UserId};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_gateway::link::{self, Gateway, Submit};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::tokens::{self, NewToken};
@@ -19,7 +21,6 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 /// How long anything in these tests may take to come true.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -28,7 +29,7 @@ const PATIENCE: Duration = Duration::from_secs(15);
 pub(crate) struct Site {
     pub(crate) shared: Arc<Shared>,
     pub(crate) address: SocketAddr,
-    pub(crate) organisation: Uuid,
+    pub(crate) organisation: OrganisationId,
     pub(crate) stop: CancellationToken,
     pub(crate) running: JoinHandle<()>,
     _dir: Option<TempDir>,
@@ -67,7 +68,12 @@ impl Site {
         Self::replica(store, keys, self.organisation, acknowledge_all()).await
     }
 
-    async fn replica(store: Store, keys: Keys, organisation: Uuid, submit: Submit) -> Self {
+    async fn replica(
+        store: Store,
+        keys: Keys,
+        organisation: OrganisationId,
+        submit: Submit,
+    ) -> Self {
         let (endpoint, address) = link::bind("127.0.0.1:0", &keys).unwrap();
         let shared = Arc::new(Shared::new(store, keys, Settings::default()));
         let gateway = Gateway::new(shared.clone(), endpoint, submit).await.unwrap();
@@ -82,8 +88,8 @@ impl Site {
     }
 
     /// Makes an enrolment token; its secret.
-    pub(crate) async fn token(&self, region: &str, lifetime_ms: i64) -> Vec<u8> {
-        let id = clock::new_id();
+    pub(crate) async fn token(&self, region: &str, lifetime_ms: TimeDelta) -> Vec<u8> {
+        let id: EnrollmentTokenId = clock::new_id();
         let secret = [id.as_bytes().as_slice(), id.as_bytes().as_slice()].concat();
         let mut tx = self.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -96,7 +102,7 @@ impl Site {
             id,
             secret_hash: secret_hash(&secret).to_vec(),
             region_id: known.id,
-            created_by: id,
+            created_by: UserId::from_uuid(id.as_uuid()),
             created_at: now,
             expires_at: now + lifetime_ms,
             is_ephemeral: false,
@@ -110,7 +116,7 @@ impl Site {
     /// An agent that is enrolled in `region`.
     pub(crate) async fn enrolled_agent(&self, region: &str) -> FakeAgent {
         let agent = FakeAgent::new(self.address, self.pin());
-        let secret = self.token(region, 3_600_000).await;
+        let secret = self.token(region, TimeDelta::from_hours(1)).await;
         let mut link = agent.connect().await;
         link.send(agent_frame::Body::Enroll(agent.enroll_request(secret))).await;
         assert!(matches!(link.receive().await, Some(Body::Enrolled(_))));

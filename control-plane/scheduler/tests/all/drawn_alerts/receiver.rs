@@ -1,8 +1,8 @@
 //! The alerts of all receivers, as their messages leave them.
 
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 #[derive(Debug, Default)]
 pub(super) struct Alert {
@@ -12,7 +12,7 @@ pub(super) struct Alert {
 
 /// By channel and key.
 #[derive(Debug, Default)]
-pub(super) struct Alerts(pub(super) BTreeMap<(String, Uuid), Alert>);
+pub(super) struct Alerts(pub(super) BTreeMap<(String, IncidentId), Alert>);
 
 impl Alerts {
     /// Returns whether the message says something that the receiver did not know.

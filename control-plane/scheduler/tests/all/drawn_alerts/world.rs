@@ -3,15 +3,16 @@
 use super::receiver::{Alerts, is_true};
 use crate::correlator::silence;
 use crate::replay::ApiScene;
+use hyperverge_control_core::ids::{DeliveryId, MonitorId, ProcessId, RouteId};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::notification::Notice;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
 use hyperverge_control_store::{Store, channels, params, routes};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 const CHANNELS: [&str; 4] = ["hook", "red", "blue", "manager"];
 const HOSTS: [&str; 6] = ["edge", "edge", "edge", "db", "shop", "shop"];
@@ -20,7 +21,7 @@ const PARENT: usize = 3;
 
 #[derive(Debug, Default)]
 struct Monitor {
-    id: Uuid,
+    id: MonitorId,
     name: String,
     is_down: bool,
     is_warning: bool,
@@ -35,12 +36,12 @@ pub(super) struct World {
     asked: ApiScene,
     monitors: Vec<Monitor>,
     /// The channel of the route for critical incidents.
-    route: Option<(Uuid, &'static str)>,
+    route: Option<(RouteId, &'static str)>,
     broken: BTreeSet<&'static str>,
     /// What was made for the receivers, and what they have accepted.
     made: Alerts,
     held: Alerts,
-    seen: BTreeSet<Uuid>,
+    seen: BTreeSet<DeliveryId>,
     story: Vec<String>,
 }
 
@@ -117,7 +118,7 @@ impl World {
         if matches!(what, "notify" | "severity" | "parent") {
             self.write(index).await;
         }
-        self.pass([0, 0, 10_000, 70_000][random.random_range(0..4)]).await;
+        self.pass(TimeDelta::from_millis([0, 0, 10_000, 70_000][random.random_range(0..4)])).await;
     }
 
     async fn write(&self, index: usize) {
@@ -151,7 +152,7 @@ impl World {
         if named.is_empty() { ["hook"].into() } else { named }
     }
 
-    async fn pass(&mut self, ms: i64) {
+    async fn pass(&mut self, ms: TimeDelta) {
         self.story.push(format!("{ms} ms"));
         for index in 0..HOSTS.len() {
             let now = self.responsible(&self.monitors[index]);
@@ -159,14 +160,14 @@ impl World {
             monitor.responsible.extend(now);
             monitor.responsible.retain(|_| monitor.is_down);
         }
-        for wait in [0, ms] {
+        for wait in [TimeDelta::ZERO, ms] {
             self.asked.scene.move_back(wait).await;
-            let down: Vec<Uuid> =
+            let down: Vec<MonitorId> =
                 self.monitors.iter().filter(|it| it.is_down).map(|it| it.id).collect();
             self.asked.scene.see(&down, &[0, 1]).await;
             hyperverge_control_scheduler::channels::round(
                 &self.asked.scene.fixture.shared,
-                Uuid::nil(),
+                ProcessId::nil(),
             )
             .await
             .unwrap();
@@ -184,7 +185,8 @@ impl World {
         let mut tx = self.asked.scene.begin().await;
         let (now, organisation) = (tx.now().await.unwrap(), self.asked.scene.organisation());
         for row in tx.fetch_all(PENDING, params![]).await.unwrap() {
-            let (id, channel): (Uuid, String) = (row.get("id").unwrap(), row.get("name").unwrap());
+            let (id, channel): (DeliveryId, String) =
+                (row.get("id").unwrap(), row.get("name").unwrap());
             let notice: Notice = row.json("notice").unwrap();
             self.story.push(format!(
                 "  to {channel}: {} {} {:?}",
@@ -226,7 +228,7 @@ impl World {
             self.mend(channel).await;
         }
         for _ in 0..4 {
-            self.pass(110_000).await;
+            self.pass(TimeDelta::from_secs(110)).await;
         }
         let incidents =
             self.asked.scene.incidents().await.into_iter().filter(|it| it.resolved_at.is_none());
@@ -290,9 +292,9 @@ async fn toggle_silence(asked: &ApiScene, monitor: &mut Monitor) {
 
 async fn toggle_route(
     asked: &ApiScene,
-    route: Option<(Uuid, &str)>,
+    route: Option<(RouteId, &str)>,
     channel: &'static str,
-) -> Option<(Uuid, &'static str)> {
+) -> Option<(RouteId, &'static str)> {
     let Some((id, _)) = route else {
         let route = json!({ "name": "critical", "match": { "severity": ["critical"] }, "channels": [channel] });
         return Some((

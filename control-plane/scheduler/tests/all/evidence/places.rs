@@ -2,11 +2,11 @@
 
 use super::subjects::Subject;
 use super::ways::Way;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_test_fixtures::checked::Checked;
 use hyperverge_test_fixtures::editor::time;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 /// Shows the monitor alone, and beside the healthy `login`.
 pub(super) async fn publish(checked: &Checked, monitor: &str) {
@@ -22,7 +22,7 @@ pub(super) async fn green(
     checked: &mut Checked,
     subject: Subject,
     way: Way,
-    monitor: Uuid,
+    monitor: MonitorId,
 ) -> Vec<String> {
     let from = time(checked.now().await);
     checked.judge().await;
@@ -47,7 +47,7 @@ pub(super) async fn green(
 async fn uptime_places(
     checked: &Checked,
     (subject, way): (Subject, Way),
-    monitor: Uuid,
+    monitor: MonitorId,
     from: &str,
 ) -> [(&'static str, bool); 5] {
     let page = checked.app.get("/status/store.json", "").await.expect(200).json();

@@ -2,6 +2,8 @@
 
 use hyperverge_control_core::correlation::CheckReport;
 use hyperverge_control_core::failure_rate::{RateRule, RecentChecks};
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::certificates;
 use hyperverge_control_services::evaluation::evaluate_jobs;
 use hyperverge_control_store::results::NewResult;
@@ -10,7 +12,6 @@ use hyperverge_protocol::outcome::Outcome;
 use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
 use hyperverge_test_fixtures::editor::HOUR_MS;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Subject {
@@ -29,7 +30,7 @@ impl Subject {
     }
 
     /// Makes it fail, and notifies people. `login` stays healthy. Returns the monitor's id.
-    pub(super) async fn fail(self, checked: &mut Checked) -> Uuid {
+    pub(super) async fn fail(self, checked: &mut Checked) -> MonitorId {
         let (now, mut monitor) = (checked.now().await, checked.monitors[0]);
         for index in 0..2 {
             checked.record(index, &[(now - 8 * HOUR_MS, "up")]).await;
@@ -57,7 +58,7 @@ impl Subject {
     }
 }
 
-async fn fail_a_third(checked: &Checked, now: i64) {
+async fn fail_a_third(checked: &Checked, now: Timestamp) {
     let (monitor, organisation) = (checked.monitors[0], checked.scene.organisation());
     let mut tx = checked.scene.begin().await;
     let (.., spec) = states::specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
@@ -67,7 +68,7 @@ async fn fail_a_third(checked: &Checked, now: i64) {
     for slot in 0..60 {
         for (region, turn) in regions.into_iter().zip(slot..) {
             let outcome = if turn % 3 == 0 { Outcome::Fail } else { Outcome::Ok };
-            let started_at = now - (60 - slot) * 60_000;
+            let started_at = now - TimeDelta::from_mins(60 - slot);
             let check = CheckReport {
                 slot,
                 confirmation: None,
@@ -87,7 +88,7 @@ async fn fail_a_third(checked: &Checked, now: i64) {
     tx.commit().await.unwrap();
 }
 
-async fn miss_a_report(checked: &Checked) -> Uuid {
+async fn miss_a_report(checked: &Checked) -> MonitorId {
     let job =
         json!({ "name": "backup", "kind": "heartbeat", "target": "a backup", "interval": "10m" });
     let made: Value = serde_json::from_str(&checked.call("POST monitors", job, 201).await).unwrap();
@@ -97,13 +98,13 @@ async fn miss_a_report(checked: &Checked) -> Uuid {
     let now = tx.now().await.unwrap();
     tx.execute("UPDATE heartbeats SET ended_at = $1", params![now - HOUR_MS / 2]).await.unwrap();
     let locked = states::lock(&mut tx, organisation, vec![id]).await.unwrap();
-    evaluate_jobs(&mut tx, organisation, locked, 0, now).await.unwrap();
+    evaluate_jobs(&mut tx, organisation, locked, TimeDelta::ZERO, now).await.unwrap();
     tx.commit().await.unwrap();
     id
 }
 
 /// `cart` was slow seven hours ago, and is slow now.
-async fn burn(checked: &mut Checked, now: i64) {
+async fn burn(checked: &mut Checked, now: Timestamp) {
     let objective =
         json!({ "name": "fast", "monitors": ["cart", "login"], "target": 99.9, "latency": "1s" });
     checked.call("POST objectives", objective, 201).await;
@@ -113,10 +114,10 @@ async fn burn(checked: &mut Checked, now: i64) {
     }
 }
 
-async fn expire(checked: &mut Checked, now: i64) {
+async fn expire(checked: &mut Checked, now: Timestamp) {
     let soon = |monitor, _, row: &mut NewResult| {
         row.certificate_expires_s =
-            row.certificate_expires_s.filter(|_| monitor != 0).or(Some(now / 1_000 + 86_400));
+            row.certificate_expires_s.filter(|_| monitor != 0).or(Some(now.as_secs() + 86_400));
     };
     checked.check(3, soon).await;
     let sql = "INSERT INTO expiring_certificates (organisation_id, monitor_id) VALUES ($1, $2)";

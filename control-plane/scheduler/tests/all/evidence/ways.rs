@@ -2,13 +2,14 @@
 
 use super::subjects::Subject;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::{certificates, latency};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::{params, regions};
 use hyperverge_test_fixtures::checked::Checked;
 use hyperverge_test_fixtures::editor::{HOUR_MS, time};
 use serde_json::json;
-use uuid::Uuid;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Way {
@@ -41,7 +42,12 @@ impl Way {
         matches!(self, Self::Pause | Self::PauseAndResume | Self::RemovedRegions)
     }
 
-    pub(super) async fn lose_sight(self, checked: &mut Checked, subject: Subject, monitor: Uuid) {
+    pub(super) async fn lose_sight(
+        self,
+        checked: &mut Checked,
+        subject: Subject,
+        monitor: MonitorId,
+    ) {
         let (patch, now) = (format!("PATCH monitors/{monitor}"), checked.now().await);
         let edit = async |change| drop(checked.call(&patch, change, 200).await);
         let (fixture, scene) = (&checked.scene.fixture, &checked.scene);
@@ -95,7 +101,9 @@ impl Way {
         }
         let mut tx = scene.begin().await;
         let now = tx.now().await.unwrap();
-        evaluation::evaluate(&mut tx, scene.organisation(), vec![monitor], 0, now).await.unwrap();
+        evaluation::evaluate(&mut tx, scene.organisation(), vec![monitor], TimeDelta::ZERO, now)
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
         certificates::round(&fixture.shared, &mut Default::default()).await.unwrap();
         latency::round(&fixture.shared).await.unwrap();

@@ -103,13 +103,14 @@ fn why_you(outgoing: &Outgoing) -> String {
 mod tests {
     use super::*;
     use hyperverge_control_core::notification::{Content, Fact, Message as Words};
+    use hyperverge_control_core::time::Timestamp;
 
     fn outgoing(headline: &str) -> Outgoing {
         Outgoing {
             id: DeliveryId::from_u128(7),
             channel_name: "on-call".into(),
             recipient: "a@example.com".into(),
-            content: Content::Test { at: 0 },
+            content: Content::Test { at: Timestamp::UNIX_EPOCH },
             message: Words {
                 headline: headline.into(),
                 lead: "<script>alert(1)</script> & \"more\"".into(),

@@ -68,7 +68,7 @@ mod tests {
         let asked = PendingSubscription {
             page: StatusPageId::nil(),
             address: "a@b.example".into(),
-            until: 7,
+            until: Timestamp::from_millis(7),
         };
         let leaving =
             Leaving { organisation: OrganisationId::nil(), subscriber: SubscriberId::max() };

@@ -6,7 +6,9 @@ use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::routing::post;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::DeliveryState;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::Pace;
 use hyperverge_control_store::{deliveries, params};
 use hyperverge_test_servers::back_ends::on_both;
@@ -16,7 +18,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::net::TcpListener;
-use uuid::Uuid;
 
 /// Attempts under way to one channel.
 const PLACES: usize = 16;
@@ -77,11 +78,15 @@ async fn pause_extends_only_the_leases_that_end_in_it() {
         let id = stage.tell_one(channel, &opened(clock::new_id())).await;
         let until = wait_for(async || stage.lease(id).await).await;
         drop(running);
-        for (from, holder, expected) in
-            [(until, None, until), (0, Some(clock::new_id()), until), (0, None, until + 9)]
-        {
+        for (from, holder, expected) in [
+            (until, None, until),
+            (Timestamp::UNIX_EPOCH, Some(clock::new_id()), until),
+            (Timestamp::UNIX_EPOCH, None, until + TimeDelta::from_millis(9)),
+        ] {
             let mut tx = stage.shared.store.begin().await.unwrap();
-            deliveries::extend_leases(&mut tx, from..until + 9, holder).await.unwrap();
+            deliveries::extend_leases(&mut tx, from..until + TimeDelta::from_millis(9), holder)
+                .await
+                .unwrap();
             tx.commit().await.unwrap();
             assert_eq!(stage.lease(id).await, Some(expected));
         }
@@ -107,7 +112,7 @@ async fn two_notifiers_send_each_delivery_once_and_in_order() {
             stage.until(*id, |d| d.state == DeliveryState::Delivered).await;
         }
         let received = receiver.received();
-        let place = |id: &Uuid| {
+        let place = |id: &DeliveryId| {
             let places: Vec<usize> = (0..received.len())
                 .filter(|at| received[*at].header("webhook-id") == id.to_string())
                 .collect();

@@ -5,11 +5,11 @@
 use crate::notify::providers::{Provider, providers};
 use crate::support::stage::{QUICK, Stage, notice, wait_for};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ChannelId, IncidentId};
 use hyperverge_control_core::notification::{ChannelKind, Notice, NoticeKind};
 use hyperverge_control_store::deliveries::{self, NewDelivery};
 use hyperverge_test_servers::receiver::{Answer, Received, Receiver};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 const KINDS: [NoticeKind; 3] = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
 
@@ -22,7 +22,7 @@ pub(crate) fn wanted(name: &str, few: usize) -> usize {
 }
 
 /// The change `event` of an incident, marked where every provider repeats it.
-fn change(incident: Uuid, number: usize, event: usize) -> Notice {
+fn change(incident: IncidentId, number: usize, event: usize) -> Notice {
     let mut notice = notice(incident, i64::try_from(event).unwrap() + 1, KINDS[event]);
     notice.target = Some(format!("{MARK}{number}e{event}"));
     notice
@@ -47,7 +47,7 @@ fn is_message(request: &Received) -> bool {
     !request.line.starts_with("PATCH") && !request.line.contains("update")
 }
 
-async fn put(stage: &Stage, channels: &[Uuid], notices: &[Notice]) {
+async fn put(stage: &Stage, channels: &[ChannelId], notices: &[Notice]) {
     let mut tx = stage.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     for notice in notices {
@@ -80,13 +80,14 @@ async fn every_channel_gets_every_change_once_and_in_order() {
         channels.push(stage.configured(provider.read(receiver.port)).await);
         receivers.push((kind, receiver));
     }
-    let ids: Vec<Uuid> = (0..incidents).map(|_| clock::new_id()).collect();
+    let ids: Vec<IncidentId> = (0..incidents).map(|_| clock::new_id()).collect();
     let by_id = ids.iter().enumerate().map(|(number, id)| (id.to_string(), number)).collect();
     let began = clock::monotonic();
     for (batch, some) in ids.chunks(500).enumerate() {
         // The end is known only after the beginning arrived, or one message would tell both.
         for event in 0..KINDS.len() {
-            let notice = |(index, id): (usize, &Uuid)| change(*id, batch * 500 + index, event);
+            let notice =
+                |(index, id): (usize, &IncidentId)| change(*id, batch * 500 + index, event);
             let notices: Vec<Notice> = some.iter().enumerate().map(notice).collect();
             put(&stage, &channels, &notices).await;
             let expected = batch * 500 * KINDS.len() + some.len() * (event + 1);

@@ -2,10 +2,12 @@
 
 use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
 use hyperverge_control_core::recovery::{End, EndFacts, Ending};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
 use hyperverge_test_servers::receiver::{Answer, Received, Receiver};
 use serde_json::{Value, json};
@@ -175,7 +177,7 @@ fn assert_links_and_credentials(provider: &Provider, first: &Received) {
 /// `changes` are the requests that change the first message.
 fn assert_later_messages(
     provider: &Provider,
-    incident: uuid::Uuid,
+    incident: IncidentId,
     received: &[Received],
     changes: &[Received],
 ) {
@@ -362,7 +364,10 @@ async fn refusals_are_explained_and_final_ones_disable_the_channel() {
         assert_eq!(tried.state, state, "{kind} {status}");
         assert_eq!(stage.channel(channel).await.disabled.is_some(), is_final, "{kind} {status}");
         if status == 429 {
-            assert!(tried.next_at >= tried.created_at + 30_000, "{kind} asked for 30 s");
+            assert!(
+                tried.next_at >= tried.created_at + TimeDelta::from_secs(30),
+                "{kind} asked for 30 s"
+            );
         }
     }
 }

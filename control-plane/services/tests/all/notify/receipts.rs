@@ -2,13 +2,19 @@
 
 use crate::support::stage::{QUICK, Stage, opened, resolved, widened};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, DeliveryState, Notice};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{params, pulse};
 use hyperverge_test_servers::receiver::{Answer, Receiver};
 use serde_json::{Value, json};
-use uuid::Uuid;
 
-async fn channel(stage: &Stage, kind: ChannelKind, mut config: Value, receiver: &Receiver) -> Uuid {
+async fn channel(
+    stage: &Stage,
+    kind: ChannelKind,
+    mut config: Value,
+    receiver: &Receiver,
+) -> ChannelId {
     config["url"] = json!(format!("http://127.0.0.1:{}", receiver.port));
     stage.configured(ChannelConfig::read(kind, config).unwrap()).await
 }
@@ -89,7 +95,7 @@ async fn opsgenie_alert_of_an_older_version_keeps_its_alias() {
 async fn nobody_is_reached_until_a_receiver_accepts_something() {
     let stage = Stage::new().await;
     let _running = stage.run(QUICK);
-    let reaches_nobody = async |later: i64| {
+    let reaches_nobody = async |later: TimeDelta| {
         let mut tx = stage.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
         pulse::read(&mut tx, now + later).await.unwrap().reaches_nobody
@@ -98,10 +104,13 @@ async fn nobody_is_reached_until_a_receiver_accepts_something() {
         (Receiver::start(vec![Answer::status(500); 99]).await, Receiver::start([]).await);
     let id = stage.tell_one(stage.webhook(&broken.url()).await.0, &opened(clock::new_id())).await;
     stage.until(id, |it| it.last_error.is_some()).await;
-    assert_eq!([reaches_nobody(0).await, reaches_nobody(121_000).await], [false, true]);
+    assert_eq!(
+        [reaches_nobody(TimeDelta::ZERO).await, reaches_nobody(TimeDelta::from_secs(121)).await],
+        [false, true]
+    );
     let id = stage.tell_one(stage.webhook(&working.url()).await.0, &opened(clock::new_id())).await;
     stage.until(id, |it| it.state == DeliveryState::Delivered).await;
-    assert!(!reaches_nobody(121_000).await);
+    assert!(!reaches_nobody(TimeDelta::from_secs(121)).await);
 }
 
 #[tokio::test]

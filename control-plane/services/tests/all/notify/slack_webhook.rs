@@ -3,6 +3,7 @@
 use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
 use hyperverge_test_servers::receiver::{Answer, Receiver};
 use serde_json::{Value, json};
@@ -145,7 +146,7 @@ async fn a_message_over_slacks_rate_waits_as_long_as_slack_asks() {
     let running = stage.run(QUICK);
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     let asked = stage.until(id, |d| d.last_error.is_some()).await;
-    assert!(asked.next_at >= asked.created_at + 30_000);
+    assert!(asked.next_at >= asked.created_at + TimeDelta::from_secs(30));
     running.stop().await;
     // The pause itself is kept by the notifier that was asked.
     let _running = stage.run(QUICK);

@@ -3,13 +3,13 @@
 use crate::support::stage::{QUICK, Stage, deliver, opened, resolved};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Notice};
 use hyperverge_test_servers::receiver::{Answer, Receiver};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
-async fn channel(stage: &Stage, kind: ChannelKind, config: Value) -> Uuid {
+async fn channel(stage: &Stage, kind: ChannelKind, config: Value) -> ChannelId {
     stage.configured(ChannelConfig::read(kind, config).unwrap()).await
 }
 

@@ -3,6 +3,7 @@
 use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind, NoticeRegion};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::Pace;
 use hyperverge_test_servers::receiver::{Answer, Receiver};
 use std::time::Duration;
@@ -17,14 +18,14 @@ async fn failures_are_tried_again_under_the_same_id_until_it_is_taken() {
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     let failed = stage.until(id, |d| d.last_error.is_some()).await;
     assert_eq!(failed.last_error.as_deref(), Some("answered 500 Internal Server Error"));
-    assert!(failed.next_at >= failed.created_at + 5_000, "by the schedule");
+    assert!(failed.next_at >= failed.created_at + TimeDelta::from_secs(5), "by the schedule");
     assert!(stage.channel(channel).await.failing_since.is_some());
     assert!(!failed.outcome_unknown, "it was answered");
     stage.let_time_pass().await;
-    let unknown = stage.until(id, |d| d.attempts == 2 && d.next_at > 0).await;
+    let unknown = stage.until(id, |d| d.attempts == 2 && d.next_at > Timestamp::UNIX_EPOCH).await;
     assert!(unknown.outcome_unknown, "sent, and nobody said");
     stage.let_time_pass().await;
-    let again = stage.until(id, |d| d.attempts == 3 && d.next_at > 0).await;
+    let again = stage.until(id, |d| d.attempts == 3 && d.next_at > Timestamp::UNIX_EPOCH).await;
     assert!(again.outcome_unknown, "the second attempt may still have arrived");
     stage.let_time_pass().await;
     stage.until(id, |d| d.state == DeliveryState::Delivered).await;
@@ -47,7 +48,7 @@ async fn a_receiver_that_asks_for_quiet_gets_it_for_all_its_notices() {
     let _running = stage.run(QUICK);
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     let asked = stage.until(id, |d| d.last_error.is_some()).await;
-    assert!(asked.next_at >= asked.created_at + 300_000);
+    assert!(asked.next_at >= asked.created_at + TimeDelta::from_mins(5));
     let held = stage.tell_one(channel, &opened(clock::new_id())).await;
     let free = stage.tell_one(elsewhere, &opened(clock::new_id())).await;
     stage.until(free, |d| d.state == DeliveryState::Delivered).await;
