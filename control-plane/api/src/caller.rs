@@ -12,17 +12,17 @@ use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::{SessionId, UserId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_services::auth::access::AccessError;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::{api_tokens, login_sessions};
-use uuid::Uuid;
 
 /// A signed-in person.
 #[derive(Debug, Clone, Copy)]
 pub struct SignedIn {
     pub caller: Caller,
-    pub family: Uuid,
+    pub family: SessionId,
 }
 
 /// A caller who may read.
@@ -84,7 +84,13 @@ async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Pro
         api_tokens::used(&mut tx, organisation, token.id, now).await?;
         tx.commit().await?;
     }
-    Ok(Caller { organisation, user: token.id, role, family: None, network })
+    Ok(Caller {
+        organisation,
+        user: UserId::from_uuid(token.id.as_uuid()),
+        role,
+        family: None,
+        network,
+    })
 }
 
 impl FromRequestParts<Api> for SignedIn {

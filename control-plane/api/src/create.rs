@@ -14,13 +14,14 @@ use http::header::{CONTENT_TYPE, ETAG, HeaderName, LOCATION};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode};
 use hyperverge_control_core::audit::{Auditable, Diff};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{Tx, idempotency};
 use serde::Serialize;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-use uuid::Uuid;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
@@ -59,7 +60,7 @@ pub struct Create {
     /// The transaction for the work.
     pub tx: Tx,
     /// The time of the database, in milliseconds.
-    pub now: i64,
+    pub now: Timestamp,
     caller: Caller,
     request: CreateRequest,
 }
@@ -170,7 +171,7 @@ fn request_hash(caller: &Caller, path: &str, body: &[u8]) -> Vec<u8> {
 }
 
 /// The name that binds an encrypted answer to its key and organisation.
-pub fn sealed_answer_place(organisation: Uuid, key: &str) -> String {
+pub fn sealed_answer_place(organisation: OrganisationId, key: &str) -> String {
     format!("idempotency/{organisation}/{key}")
 }
 

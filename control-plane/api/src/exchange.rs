@@ -13,6 +13,7 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use hyperverge_control_services::spans::RequestSpan;
 use hyperverge_control_services::status::{BADGE_TYPE, PagePolicy};
 use hyperverge_logging::{Instrument, debug, error, info_span, warn};
+use uuid::Uuid;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const REQUEST_ID_BYTES: usize = 64;
@@ -113,7 +114,8 @@ fn request_id(headers: &HeaderMap) -> String {
             && id.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b))
     };
     let given = headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(plain);
-    given.map_or_else(|| hyperverge_control_base::clock::new_id().to_string(), str::to_owned)
+    given
+        .map_or_else(|| hyperverge_control_base::clock::new_id::<Uuid>().to_string(), str::to_owned)
 }
 
 /// Whether a browser says that a page of another site sent a request that changes something. Such

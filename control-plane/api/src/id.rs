@@ -4,9 +4,9 @@ use super::input::Named;
 use super::{Api, Problem};
 use axum::extract::{FromRequestParts, MatchedPath};
 use http::request::Parts;
+use hyperverge_control_core::ids;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::names::{self, Names};
-use uuid::Uuid;
 
 /// The part of a path before `{id}`, what errors call such a resource, and how to find it.
 pub(super) const NAMED: [(&str, &str, &Names); 10] = [
@@ -24,15 +24,15 @@ pub(super) const NAMED: [(&str, &str, &Names); 10] = [
 
 /// The id in a path, or that of the name in it. A text that looks like an id is one.
 #[derive(Debug, Clone, Copy)]
-pub struct Id(pub Uuid);
+pub struct Id<I>(pub I);
 
-impl FromRequestParts<Api> for Id {
+impl<I: ids::Id> FromRequestParts<Api> for Id<I> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
         let Named(text) = Named::from_request_parts(parts, api).await?;
         if let Ok(id) = text.parse() {
-            return Ok(Self(id));
+            return Ok(Self(I::from_uuid(id)));
         }
         let route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str);
         let Some((_, noun, names)) = NAMED.iter().find(|(before, ..)| is_named(route, before))

@@ -13,6 +13,7 @@ pub use reports::*;
 pub use requests::*;
 pub use scale::*;
 
+use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// The timeout of a request.
@@ -60,9 +61,9 @@ pub const VERSION_FAILURES: i64 = 20_000;
 /// Monitors that it names in one list.
 pub const VERSION_MONITORS: usize = 20;
 /// How long a webhook's old secret may sign beside the new one, ms: 30 days.
-pub const OLD_SECRET_MS: i64 = 30 * 86_400_000;
+pub const OLD_SECRET_MS: TimeDelta = TimeDelta::from_days(30);
 /// How far back an incident sets the start of its post, ms. A page shows no post of 90 days ago.
-pub const POST_BACKDATED_MS: i64 = 30 * 86_400_000;
+pub const POST_BACKDATED_MS: TimeDelta = TimeDelta::from_days(30);
 /// Comments of one incident, and the characters of one.
 pub const COMMENTS: i64 = 500;
 /// See [`COMMENTS`].
@@ -78,7 +79,7 @@ pub const BACKTEST_RANGE: Duration = Duration::from_secs(31 * 24 * 3_600);
 /// How often all monitors are read for the consoles that show them.
 pub const BOARD_FRESH: Duration = Duration::from_secs(1);
 /// How long a console may be away and still get only what changed, in milliseconds.
-pub const BOARD_REMEMBERED_MS: i64 = 600_000;
+pub const BOARD_REMEMBERED_MS: TimeDelta = TimeDelta::from_mins(10);
 /// Points of a chart, for each region.
 pub const CHART_POINTS: i64 = 400;
 /// Checks that a chart of measurements reads, of all regions together.

@@ -12,9 +12,9 @@ use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::{HeaderValue, Uri};
+use hyperverge_control_core::ids::Id;
 use serde::{Deserialize, Serialize};
 use url::form_urlencoded;
-use uuid::Uuid;
 
 pub use hyperverge_api_types::Page;
 
@@ -64,8 +64,8 @@ impl PageQuery {
     }
 
     /// The same as [`Self::after`], for lists whose key is an id.
-    pub fn after_id(&self) -> Result<Option<Uuid>, Problem> {
-        self.after_key(|key| key.parse().ok())
+    pub fn after_id<I: Id>(&self) -> Result<Option<I>, Problem> {
+        self.after_key(|key| key.parse().ok().map(I::from_uuid))
     }
 
     /// The same as [`Self::after`], for lists whose key is a number from 1. 0 for the first page.

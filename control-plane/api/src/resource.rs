@@ -14,20 +14,21 @@ use axum::response::{IntoResponse, Response};
 use http::HeaderValue;
 use http::header::ETAG;
 use hyperverge_control_core::audit::{Auditable, Diff};
+use hyperverge_control_core::ids::Id as _;
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, Act, Changes};
 use hyperverge_control_store::{Record, StoreError, Table, Tx, Value, sources};
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The transaction, the caller and the time of a request.
 pub(super) struct Context<'a> {
     pub tx: &'a mut Tx,
     pub caller: Caller,
-    pub now: i64,
+    pub now: Timestamp,
 }
 
 impl Context<'_> {
@@ -36,7 +37,7 @@ impl Context<'_> {
         &mut self,
         kind: &str,
         rows: &[R],
-    ) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    ) -> Result<BTreeMap<R::Id, String>, StoreError> {
         sources::owners(self.tx, self.caller.organisation, kind, rows.iter().map(R::id).collect())
             .await
     }
@@ -66,7 +67,7 @@ pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     fn change(
         row: &mut Self::Row,
         change: Self::Change,
-        now: i64,
+        now: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem>;
 
     /// Returns every rule that a new or changed row breaks.
@@ -96,7 +97,7 @@ pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     }
 
     /// The filter of [`Table::count`].
-    fn counted(_now: i64) -> Vec<Value> {
+    fn counted(_now: Timestamp) -> Vec<Value> {
         Vec::new()
     }
 
@@ -104,7 +105,11 @@ pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     fn etag(&self) -> HeaderValue;
 }
 
-pub(super) async fn get<V: View>(api: &Api, caller: Caller, id: Uuid) -> Result<Response, Problem> {
+pub(super) async fn get<V: View>(
+    api: &Api,
+    caller: Caller,
+    id: <V::Row as Record>::Id,
+) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let row = V::TABLE.get(&mut tx, caller.organisation, id).await?;
@@ -117,7 +122,7 @@ pub(super) async fn list<V: View>(
     api: &Api,
     caller: Caller,
     query: &PageQuery,
-    filter: impl FnOnce(i64) -> Vec<Value>,
+    filter: impl FnOnce(Timestamp) -> Vec<Value>,
 ) -> Result<Paged<V>, Problem> {
     let (after, limit) = (query.after_id()?, query.rows()?);
     let mut tx = api.shared.store.read().await?;
@@ -153,7 +158,7 @@ pub(super) async fn put<V: View>(
     present: Option<V::Row>,
     body: (
         impl FnOnce() -> Result<Draft<V::New>, Problem>,
-        impl FnOnce(Uuid) -> Result<Draft<V::Change>, Problem>,
+        impl FnOnce(<V::Row as Record>::Id) -> Result<Draft<V::Change>, Problem>,
     ),
 ) -> Result<Put, Problem> {
     let now = tx.now().await?;
@@ -167,7 +172,7 @@ pub(super) async fn put<V: View>(
     };
     let id = present.id();
     let (_, changes) = revise::<V>(&mut at, present, body.1(id)?).await?;
-    Ok(Put { id: Some(id), name, is_new: false, changes })
+    Ok(Put { id: Some(id.as_uuid()), name, is_new: false, changes })
 }
 
 /// Stores a new row.
@@ -189,7 +194,7 @@ pub(super) async fn add<V: View>(at: &mut Context<'_>, new: Draft<V::New>) -> Re
 pub(super) async fn change<V: View>(
     api: &Api,
     caller: Caller,
-    id: Uuid,
+    id: <V::Row as Record>::Id,
     preconditions: &IfMatch,
     (seen, change): (ClientRevision, Draft<V::Change>),
 ) -> Result<Response, Problem> {
@@ -243,7 +248,7 @@ pub(super) async fn save<V: View>(
 pub(super) async fn lock<V: View>(
     tx: &mut Tx,
     caller: Caller,
-    id: Uuid,
+    id: <V::Row as Record>::Id,
     preconditions: &IfMatch,
 ) -> Result<V::Row, Problem> {
     let row = V::TABLE.lock(tx, caller.organisation, id).await?;

@@ -3,6 +3,7 @@
 
 use super::Problem;
 use super::input::{JsonBody, refused};
+use hyperverge_control_core::ids::Id;
 use hyperverge_protocol::json::{Document, Draft};
 use hyperverge_protocol::monitor::normalise;
 use hyperverge_protocol::problem::FieldProblem;
@@ -136,12 +137,12 @@ impl JsonBody {
     pub fn returned<T: DeserializeOwned>(
         &self,
         resource: &Resource,
-        id: Uuid,
+        id: impl Id,
     ) -> Result<(ClientRevision, Draft<T>), Problem> {
         let mut document = self.document()?;
         let mut problems = Vec::new();
         let sent: Option<Uuid> = repeated(&mut document, "id", &mut problems);
-        if sent.is_some_and(|sent| sent != id) {
+        if sent.is_some_and(|sent| sent != id.as_uuid()) {
             problems.push(FieldProblem::new("id", "must be the id in the path, or absent"));
         }
         let revision = repeated(&mut document, "revision", &mut problems);

@@ -7,10 +7,10 @@ use super::{lock, refusal};
 use crate::limits::{ANONYMOUS_MEMORY, ORGANISATION_MEMORY, SMALL_REQUEST_MEMORY};
 use crate::{Api, Problem};
 use bytes::Bytes;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::metrics::labels::RequestLimit;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use uuid::Uuid;
 
 /// How long a refused client should wait.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -22,12 +22,12 @@ pub(crate) struct Memory(Arc<Reservation>);
 #[derive(Debug)]
 struct Reservation {
     api: Api,
-    organisation: Option<Uuid>,
+    organisation: Option<OrganisationId>,
     bytes: Mutex<usize>,
 }
 
 impl Memory {
-    pub(super) fn new(api: &Api, organisation: Option<Uuid>) -> Self {
+    pub(super) fn new(api: &Api, organisation: Option<OrganisationId>) -> Self {
         Self(Arc::new(Reservation { api: api.clone(), organisation, bytes: Mutex::new(0) }))
     }
 

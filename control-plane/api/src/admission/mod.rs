@@ -19,6 +19,7 @@ use axum::response::Response;
 use http::StatusCode;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::rate_limit::{Buckets, Budget, Rate};
 use hyperverge_control_services::metrics::Metrics;
 use hyperverge_control_services::metrics::labels::RequestLimit;
@@ -35,7 +36,7 @@ pub(super) struct Admission {
     tokens: Mutex<Buckets<Uuid>>,
     addresses: Mutex<Buckets<Network>>,
     /// By organisation. Requests without a valid token have none.
-    memory: Mutex<Budget<Option<Uuid>>>,
+    memory: Mutex<Budget<Option<OrganisationId>>>,
 }
 
 impl Default for Admission {

@@ -9,6 +9,7 @@ use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{OrganisationId, SessionId};
 use hyperverge_control_core::people::Caller;
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
@@ -21,7 +22,7 @@ use uuid::Uuid;
 pub(super) struct Holder {
     /// The API token, or the session. A refreshed access token keeps its session.
     pub(super) id: Uuid,
-    pub(super) organisation: Uuid,
+    pub(super) organisation: OrganisationId,
 }
 
 /// Valid tokens by the hash of their header, each with the time of its check.
@@ -45,7 +46,7 @@ impl KnownTokens {
             Ok(caller) => caller,
             Err(problem) => return problem.into_errors().map(|_| None),
         };
-        let id = caller.family.unwrap_or(caller.user);
+        let id = caller.family.map_or(caller.user.as_uuid(), SessionId::as_uuid);
         let holder = Holder { id, organisation: caller.organisation };
         let mut all = lock(&self.0);
         if all.len() >= RATE_CLIENTS {

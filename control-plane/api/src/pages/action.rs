@@ -4,10 +4,11 @@
 use super::incident_link::{Chosen, Linked, NAME_CHARS};
 use crate::{Api, Problem};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
 use hyperverge_control_store::{audit, incidents, monitors};
 
-const HOUR_MS: i64 = 3_600_000;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// The name that the person entered.
 fn given_name(chosen: &Chosen) -> Option<String> {

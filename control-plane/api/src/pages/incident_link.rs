@@ -11,6 +11,7 @@ use axum::extract::{Form, Path, State};
 use axum::response::Response;
 use axum::{Router, routing::get};
 use http::StatusCode;
+use hyperverge_control_core::ids::{IncidentId, UserId};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::subject::SubjectKind;
@@ -19,7 +20,6 @@ use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::incidents::{self, Incident};
 use maud::{Markup, html};
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// How long a person without an account may silence a monitor, hours.
 const HOURS: [u32; 4] = [1, 4, 12, 24];
@@ -39,7 +39,7 @@ pub(super) struct Linked {
     pub(super) caller: Caller,
     pub(super) channel: Channel,
     /// The incident that the link names.
-    pub(super) named: Uuid,
+    pub(super) named: IncidentId,
     /// The same, or a member of its group that still needs somebody.
     pub(super) incident: Incident,
 }
@@ -172,7 +172,13 @@ async fn find(
     }
     let channel = channels::get(&mut tx, organisation, ticket.channel).await?;
     let role = Role::Editor;
-    let caller = Caller { organisation, user: ticket.channel, role, family: None, network };
+    let caller = Caller {
+        organisation,
+        user: UserId::from_uuid(ticket.channel.as_uuid()),
+        role,
+        family: None,
+        network,
+    };
     Ok(incident.zip(channel).map(|(incident, channel)| Linked { caller, channel, named, incident }))
 }
 

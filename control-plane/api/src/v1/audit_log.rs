@@ -4,13 +4,15 @@ use crate::caller::Admin;
 use crate::input::Params;
 use crate::limits::{AUDIT_EXPORT, PAGE_MAX};
 use crate::page::{Page, PageQuery, Paged};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
 use hyperverge_control_core::audit::cell;
+use hyperverge_control_core::ids::AuditEntryId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::audit::{self, Entry, Filter};
 use serde::{Deserialize, Serialize};
@@ -40,9 +42,9 @@ struct AuditQuery {
     /// Only changes of the resource with this id or name.
     subject: Option<String>,
     /// Only changes from this time.
-    from: Option<Timestamp>,
+    from: Option<ApiTimestamp>,
     /// Only changes up to this time.
-    to: Option<Timestamp>,
+    to: Option<ApiTimestamp>,
 }
 
 /// The form and the filters of an export.
@@ -60,9 +62,9 @@ struct ExportQuery {
     /// Only changes of the resource with this id or name.
     subject: Option<String>,
     /// Only changes from this time.
-    from: Option<Timestamp>,
+    from: Option<ApiTimestamp>,
     /// Only changes up to this time.
-    to: Option<Timestamp>,
+    to: Option<ApiTimestamp>,
 }
 
 /// A change that a person or a program made.
@@ -70,7 +72,7 @@ struct ExportQuery {
 #[schema(as = AuditEntry)]
 struct EntryView {
     id: Uuid,
-    at: Timestamp,
+    at: ApiTimestamp,
     /// The e-mail address of the person, or `token ` and the token's name, at that time.
     actor: String,
     /// The network that the request came from. Empty for the sign-in provider and the host.
@@ -95,7 +97,7 @@ async fn list(
     Params(query): Params<AuditQuery>,
 ) -> Result<Paged<EntryView>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let before = page.after_id()?.unwrap_or(Uuid::max());
+    let before = page.after_id()?.unwrap_or(AuditEntryId::max());
     let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
     let mut tx = api.shared.store.read().await?;
     let rows = audit::page(&mut tx, caller.organisation, &filter, before, page.rows()?).await?;
@@ -117,13 +119,13 @@ async fn export(
     };
     let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
     let mut tx = api.shared.store.read().await?;
-    let newest = audit::page(&mut tx, caller.organisation, &filter, Uuid::max(), 1).await?;
+    let newest = audit::page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
     // Entries never change, so the newest one stands for the whole file.
     let newest = newest.first().map(|entry| entry.id).unwrap_or_default();
     drop(tx);
     let head = if kind == "csv" { HEAD } else { "" };
     // The entries leave in parts, so that an export needs little memory.
-    let parts = stream::try_unfold((Uuid::max(), AUDIT_EXPORT), move |(before, left)| {
+    let parts = stream::try_unfold((AuditEntryId::max(), AUDIT_EXPORT), move |(before, left)| {
         let (shared, filter) = (api.shared.clone(), filter.clone());
         async move {
             let mut tx = shared.store.read().await?;
@@ -169,16 +171,19 @@ fn filter(
     actor: Option<String>,
     kind: Option<String>,
     subject: Option<String>,
-    (from, to): (Option<Timestamp>, Option<Timestamp>),
+    (from, to): (Option<ApiTimestamp>, Option<ApiTimestamp>),
 ) -> Filter {
-    let (from, to) = (from.map_or(0, |at| at.0), to.map_or(i64::MAX, |at| at.0));
+    let (from, to) = (
+        from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from),
+        to.map_or(Timestamp::MAX, Timestamp::from),
+    );
     Filter { actor, kind, subject, from, to }
 }
 
 impl From<Entry> for EntryView {
     fn from(entry: Entry) -> Self {
         let Entry { id, at, actor, origin, action, kind, subject_id, subject, changes } = entry;
-        let at = Timestamp(at);
-        Self { id, at, actor, origin, action, kind, subject_id, subject, changes }
+        let at = ApiTimestamp::from(at);
+        Self { id: id.as_uuid(), at, actor, origin, action, kind, subject_id, subject, changes }
     }
 }

@@ -23,6 +23,8 @@ macro_rules! definition_routes {
             use $crate::{Api, Problem, resource, returned};
             use $crate::{create::CreateRequest, precondition::IfMatch};
 
+            type SpecId = <$spec as hyperverge_control_store::definitions::Spec>::Id;
+
             pub(super) fn router() -> OpenApiRouter<Api> {
                 let router = OpenApiRouter::default().routes(routes!($list, $create));
                 router.routes(routes!($get, $put, $patch, $delete))
@@ -52,7 +54,7 @@ macro_rules! definition_routes {
             #[utoipa::path(get, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource")),
                 responses((status = 200, body = $view, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
             async fn $get(
-                State(api): State<Api>, Viewer(caller): Viewer, Id(id): Id,
+                State(api): State<Api>, Viewer(caller): Viewer, Id(id): Id<SpecId>,
             ) -> Result<Response, Problem> {
                 resource::get::<$view>(&api, caller, id).await
             }
@@ -62,7 +64,7 @@ macro_rules! definition_routes {
                     ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
                 request_body = $spec, responses((status = 200, body = $view)))]
             async fn $put(
-                State(api): State<Api>, Editor(caller): Editor, Id(id): Id, seen: IfMatch, body: JsonBody,
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
                 definitions::change::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Whole).await
             }
@@ -72,7 +74,7 @@ macro_rules! definition_routes {
                     ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
                 request_body = Object, responses((status = 200, body = $view)))]
             async fn $patch(
-                State(api): State<Api>, Editor(caller): Editor, Id(id): Id, seen: IfMatch, body: JsonBody,
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
                 definitions::change::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Fields).await
             }
@@ -82,7 +84,7 @@ macro_rules! definition_routes {
                     ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
                 responses((status = 204)))]
             async fn $delete(
-                State(api): State<Api>, Editor(caller): Editor, Id(id): Id, seen: IfMatch,
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch,
             ) -> Result<http::StatusCode, Problem> {
                 definitions::delete::<_, $view>((&api, caller), id, seen).await
             }

@@ -8,9 +8,11 @@ use crate::returned::DEFINITION;
 use crate::{Api, Problem};
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::selection::NAMES;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::definitions::{self, Definition, Spec};
 use hyperverge_control_store::{StoreError, Tx, monitors, references};
 use hyperverge_protocol::json::Draft;
@@ -18,7 +20,6 @@ use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use serde_json::{Map, Value};
-use uuid::Uuid;
 
 /// The answer of a resource with the specification `S`.
 pub(super) trait Defined<S: Spec>:
@@ -51,7 +52,7 @@ impl<S: Spec> SpecChange<S> {
     }
 }
 
-pub(super) fn new_row<S>(spec: S, now: i64) -> Definition<S> {
+pub(super) fn new_row<S: Spec>(spec: S, now: Timestamp) -> Definition<S> {
     Definition {
         id: hyperverge_control_base::clock::new_id(),
         spec,
@@ -69,13 +70,14 @@ pub(super) fn etag(revision: i64, answer: &impl Serialize) -> HeaderValue {
 /// An error for each name that neither a monitor nor a deleted one has.
 pub(super) async fn unknown_monitors(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
     let mut unknown = Vec::from_iter(names.iter().take(NAMES).filter(|it| is_slug(it)).cloned());
     let present = monitors::ids_of(tx, organisation, unknown.clone()).await?;
     unknown.retain(|name| !present.contains_key(name));
-    let deleted = monitors::deleted_ids_of(tx, organisation, &unknown, 0).await?;
+    let deleted =
+        monitors::deleted_ids_of(tx, organisation, &unknown, Timestamp::UNIX_EPOCH).await?;
     unknown.retain(|name| !deleted.contains_key(name));
     let places = (0..names.len()).filter(|place| unknown.contains(&names[*place]));
     let rule = "names a monitor that does not exist";
@@ -85,7 +87,7 @@ pub(super) async fn unknown_monitors(
 /// Like [`unknown_monitors`] for the names that a row adds. It keeps them from being renamed meanwhile.
 pub(super) async fn check_monitors<S: Spec>(
     at: &mut Context<'_>,
-    id: Uuid,
+    id: S::Id,
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
     let stored = S::TABLE.get(at.tx, at.caller.organisation, id).await?;
@@ -102,7 +104,7 @@ pub(super) async fn check_monitors<S: Spec>(
 /// Answers `PUT` or `PATCH`. `kind` says how the body changes the specification.
 pub(super) async fn change<S: Spec, V: Defined<S>, B: serde::de::DeserializeOwned>(
     (api, caller): (&Api, Caller),
-    (id, preconditions, body): (Uuid, IfMatch, JsonBody),
+    (id, preconditions, body): (S::Id, IfMatch, JsonBody),
     kind: fn(B) -> SpecChange<S>,
 ) -> Result<Response, Problem> {
     let change = body.returned(&DEFINITION, id).map(|(seen, draft)| (seen, draft.map(kind)))?;
@@ -112,7 +114,7 @@ pub(super) async fn change<S: Spec, V: Defined<S>, B: serde::de::DeserializeOwne
 /// Answers `DELETE`.
 pub(super) async fn delete<S: Spec, V: Defined<S>>(
     (api, caller): (&Api, Caller),
-    id: Uuid,
+    id: S::Id,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
@@ -127,7 +129,7 @@ pub(super) async fn delete<S: Spec, V: Defined<S>>(
 pub(super) async fn put<S: Spec, V: Defined<S>>(
     (tx, caller): (&mut Tx, Caller),
     body: JsonBody,
-    present: Option<Uuid>,
+    present: Option<S::Id>,
 ) -> Result<Put, Problem> {
     let present = S::TABLE.lock_some(tx, caller.organisation, present).await?;
     let read = || body.copied::<S>(&DEFINITION);
@@ -140,7 +142,7 @@ pub(super) async fn put<S: Spec, V: Defined<S>>(
 pub(super) async fn end<S: Spec, V: Defined<S>>(
     tx: &mut Tx,
     caller: Caller,
-    id: Uuid,
+    id: S::Id,
 ) -> Result<Option<String>, Problem> {
     let Some(row) = S::TABLE.lock(tx, caller.organisation, id).await? else { return Ok(None) };
     let name = row.spec.name().to_owned();
@@ -161,8 +163,13 @@ pub(super) async fn follow_rename<S: Spec, V: Defined<S>>(
         rename_in(row.spec.monitors_mut(), from, to);
         if row != before {
             // The old name goes on selecting the past of a monitor that was deleted with it.
-            let deleted =
-                monitors::deleted_ids_of(at.tx, organisation, &[from.to_owned()], 0).await?;
+            let deleted = monitors::deleted_ids_of(
+                at.tx,
+                organisation,
+                &[from.to_owned()],
+                Timestamp::UNIX_EPOCH,
+            )
+            .await?;
             row.spec.monitors_mut().extend(deleted.into_keys());
             resource::save::<V>(at, before, row).await?;
         }

@@ -4,9 +4,11 @@ use crate::caller::Viewer;
 use crate::input::Params;
 use crate::page::{Page, PageQuery, Paged};
 use crate::v1::named;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::deliveries::{self, Delivery, DeliveryFilter};
 use serde::{Deserialize, Serialize};
 use utoipa_axum::router::OpenApiRouter;
@@ -32,7 +34,7 @@ struct DeliveriesQuery {
     /// `pending`, `delivered`, `dead`, `discarded` or `superseded`.
     state: Option<String>,
     /// Only notifications that were created at this time or later.
-    since: Option<Timestamp>,
+    since: Option<ApiTimestamp>,
 }
 
 /// A notification to one recipient.
@@ -55,9 +57,9 @@ struct DeliveryView {
     /// The number of attempts since it was created or resent.
     attempts: u32,
     last_error: Option<String>,
-    created_at: Timestamp,
+    created_at: ApiTimestamp,
     /// When it was delivered, or got another final state.
-    settled_at: Option<Timestamp>,
+    settled_at: Option<ApiTimestamp>,
 }
 
 /// Lists notifications with their recipients, the newest first.
@@ -76,9 +78,9 @@ async fn list(
         ("superseded", DeliveryState::Superseded),
     ];
     let filter = DeliveryFilter {
-        channel: query.channel,
+        channel: query.channel.map(ChannelId::from_uuid),
         state: named::word("state", query.state.as_deref(), &states)?,
-        since: query.since.map(|since| since.0),
+        since: query.since.map(Timestamp::from),
     };
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let (before, rows) = (page.after_id()?, page.rows()?);
@@ -90,17 +92,17 @@ async fn list(
 impl From<Delivery> for DeliveryView {
     fn from(delivery: Delivery) -> Self {
         Self {
-            id: delivery.id,
-            channel_id: delivery.channel_id,
+            id: delivery.id.as_uuid(),
+            channel_id: delivery.channel_id.as_uuid(),
             recipient: delivery.recipient,
-            incident_id: delivery.notice.incident_id,
+            incident_id: delivery.notice.incident_id.as_uuid(),
             subject: delivery.notice.subject.name,
             kind: delivery.notice.kind,
             state: delivery.state.to_string(),
             attempts: delivery.attempts,
             last_error: delivery.last_error,
-            created_at: Timestamp(delivery.created_at),
-            settled_at: delivery.settled_at.map(Timestamp),
+            created_at: ApiTimestamp::from(delivery.created_at),
+            settled_at: delivery.settled_at.map(ApiTimestamp::from),
         }
     }
 }

@@ -3,11 +3,13 @@
 use crate::caller::Viewer;
 use crate::input::Params;
 use crate::limits::{UPTIME_DAYS, UPTIME_MONITORS};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::CorrectedSpan;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::series::greatest_change;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_services::reports::{CheckCounts, TimeByVerdict};
 use hyperverge_control_store::{charts, monitors, pasts, uptime};
@@ -18,7 +20,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use uuid::Uuid;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// The numbers of past days for which uptime is always shown.
 const LAST_DAYS: [i64; 5] = [1, 7, 30, 90, 365];
 
@@ -37,9 +39,9 @@ struct HistoryQuery {
     #[param(default = 90, minimum = 1, maximum = 400)]
     days: Option<i64>,
     /// The start of `time` in the answer. The default is the first of the days.
-    from: Option<Timestamp>,
+    from: Option<ApiTimestamp>,
     /// The end of `time` in the answer. The default is now.
-    to: Option<Timestamp>,
+    to: Option<ApiTimestamp>,
     /// `true` adds `latency` and `latency_change` to the answer, which takes longer.
     latency: Option<bool>,
     /// Whether the answer has `checks`, which takes longer. The default is `true` for one monitor.
@@ -60,7 +62,7 @@ struct HistoryView {
 struct MonitorHistoryView {
     monitor: Uuid,
     /// When the first check was made. Null if there was none.
-    watched_since: Option<Timestamp>,
+    watched_since: Option<ApiTimestamp>,
     /// The share of time in which the monitor was not down, from 0 to 1, rounded down. The keys are
     /// the last 1, 7, 30, 90 and 365 days. Null without data.
     uptime: BTreeMap<i64, Option<f64>>,
@@ -137,15 +139,19 @@ async fn history(
             false => None,
         };
         items.push(MonitorHistoryView {
-            monitor: id,
-            watched_since: since.get(&id).copied().map(Timestamp),
+            monitor: id.as_uuid(),
+            watched_since: since.get(&id).copied().map(ApiTimestamp::from),
             uptime,
             time,
             measured: (!past.corrections.is_empty()).then(|| figures(&past.measured())),
             corrections: past.corrections.iter().map(CorrectedSpan::from).collect(),
             checks: checks.map(CheckCounts::new),
             days: days(&corrected, asked.first_day, now),
-            latency: last_day.all_regions.iter().map(|us| us.map(|us| us as f64 / 1e3)).collect(),
+            latency: last_day
+                .all_regions
+                .iter()
+                .map(|us| us.map(|us| us.as_micros() as f64 / 1e3))
+                .collect(),
             latency_change: greatest_change(&last_day.each_region),
         });
     }
@@ -154,19 +160,19 @@ async fn history(
 
 /// The times in the request.
 struct Asked {
-    first_day: i64,
-    time: Range<i64>,
+    first_day: Timestamp,
+    time: Range<Timestamp>,
 }
 
 impl HistoryQuery {
-    fn times(&self, now: i64) -> Result<Asked, Problem> {
+    fn times(&self, now: Timestamp) -> Result<Asked, Problem> {
         let days = self.days.unwrap_or(90);
         if !(1..=UPTIME_DAYS).contains(&days) {
             return Err(Problem::field("days", format!("must be 1 to {UPTIME_DAYS}")));
         }
-        let first_day = (now.div_euclid(DAY_MS) + 1 - days) * DAY_MS;
-        let time =
-            self.from.map_or(first_day, |from| from.0)..self.to.map_or(now, |to| to.0.min(now));
+        let first_day = now.floor(DAY_MS) - (days - 1) * DAY_MS;
+        let time = self.from.map_or(first_day, Timestamp::from)
+            ..self.to.map_or(now, |to| Timestamp::from(to).min(now));
         match time.start < time.end {
             true => Ok(Asked { first_day, time }),
             false => Err(Problem::field("from", "must be before `to`, and before now")),
@@ -174,20 +180,22 @@ impl HistoryQuery {
     }
 }
 
-fn days(timeline: &Timeline, first: i64, now: i64) -> Vec<DayView> {
-    let days = (first..now).step_by(DAY_MS.unsigned_abs() as usize);
+fn days(timeline: &Timeline, first: Timestamp, now: Timestamp) -> Vec<DayView> {
+    let days = (first.as_millis()..now.as_millis())
+        .step_by(DAY_MS.as_millis() as usize)
+        .map(Timestamp::from_millis);
     days.filter_map(|begin| {
         let time = timeline.spent(begin..(begin + DAY_MS).min(now));
-        let is_well = TimeSpent { up: 0, ..time } == TimeSpent::default();
-        let date = hyperverge_protocol::date::utc(begin).date();
+        let is_well = TimeSpent { up: TimeDelta::ZERO, ..time } == TimeSpent::default();
+        let date = hyperverge_protocol::date::utc(begin.as_millis()).date();
         (!is_well).then(|| DayView { day: date.to_string(), time: time.into() })
     })
     .collect()
 }
 
 /// Reads the parameter `monitor`. The ids are sorted.
-pub(super) fn monitor_ids(list: &str) -> Result<Vec<Uuid>, Problem> {
-    let ids: Result<Vec<Uuid>, _> = list.split(',').map(|id| id.trim().parse()).collect();
+pub(super) fn monitor_ids(list: &str) -> Result<Vec<MonitorId>, Problem> {
+    let ids: Result<Vec<MonitorId>, _> = list.split(',').map(|id| id.trim().parse()).collect();
     let mut ids = ids.ok().filter(|ids| ids.len() <= UPTIME_MONITORS).ok_or_else(|| {
         let rule = format!("must be 1 to {UPTIME_MONITORS} ids, separated by commas");
         Problem::field("monitor", rule)

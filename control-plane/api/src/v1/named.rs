@@ -1,10 +1,10 @@
 //! Reads filters of lists. An unknown name is an error, and does not lead to an empty list.
 
 use crate::Problem;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::names::to_slug;
-use uuid::Uuid;
 
 /// Returns the value of one of these words.
 pub(super) fn word<T: Copy>(
@@ -24,7 +24,7 @@ pub(super) fn word<T: Copy>(
 /// Finds the region with this name, also a retired one.
 pub(super) async fn region(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     name: Option<&str>,
 ) -> Result<Option<Region>, Problem> {
     let Some(name) = name else { return Ok(None) };
@@ -37,9 +37,9 @@ pub(super) async fn region(
 /// Finds the id of a monitor by its id or name. An id may also be that of a deleted monitor.
 pub(super) async fn monitor(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     given: Option<&str>,
-) -> Result<Option<Uuid>, Problem> {
+) -> Result<Option<MonitorId>, Problem> {
     let Some(given) = given else { return Ok(None) };
     let id = match given.parse() {
         Ok(id) => monitors::existed(tx, organisation, id).await?.then_some(id),

@@ -4,11 +4,12 @@ use super::definition_routes::definition_routes;
 use super::definitions::{self, SpecChange};
 use crate::limits;
 use crate::resource::{Context, View};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types::Objective;
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::objectives::{self, StoredObjective};
 use hyperverge_control_store::references;
@@ -53,7 +54,7 @@ impl View for Objective {
     fn change(
         row: &mut Self::Row,
         change: Self::Change,
-        _: i64,
+        _: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         change.apply(row)
     }
@@ -87,7 +88,7 @@ impl View for Objective {
         let mut owners = at.owners("Objective", &rows).await?;
         let mut states = objectives::states(at.tx, at.caller.organisation, &rows, at.now).await?;
         let show = |StoredObjective { id, spec, revision, created_at, updated_at }| Self {
-            id,
+            id: id.as_uuid(),
             name: spec.name,
             title: spec.title,
             monitors: spec.monitors,
@@ -101,8 +102,8 @@ impl View for Objective {
             notify: spec.notify,
             state: states.remove(&id),
             revision,
-            created_at: Timestamp(created_at),
-            updated_at: Timestamp(updated_at),
+            created_at: ApiTimestamp::from(created_at),
+            updated_at: ApiTimestamp::from(updated_at),
             source: owners.remove(&id),
         };
         Ok(rows.into_iter().map(show).collect())

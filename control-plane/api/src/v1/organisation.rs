@@ -30,8 +30,10 @@ async fn change(
     let (id, settings) = (caller.organisation, api.shared.settings());
     let mut tx = api.shared.store.begin().await?;
     organisations::lock(&mut tx, id).await?;
-    let before =
-        Organisation { id, name: organisations::name(&mut tx, id).await?.unwrap_or_default() };
+    let before = Organisation {
+        id: id.as_uuid(),
+        name: organisations::name(&mut tx, id).await?.unwrap_or_default(),
+    };
     if before.name == name {
         return Ok(Json(before));
     }
@@ -43,7 +45,7 @@ async fn change(
             "would change whom `[oidc] organisation` names; ask the operator to set it to the id";
         return Err(Problem::field("name", rule));
     }
-    let after = Organisation { id, name: name.to_owned() };
+    let after = Organisation { id: id.as_uuid(), name: name.to_owned() };
     let changes = Diff::between(&before, &after);
     resource::record(&mut tx, &caller, "changed", "organisation", &before, changes).await?;
     tx.commit().await?;

@@ -6,12 +6,14 @@ use crate::caller::Editor;
 use crate::input::Id;
 use crate::limits;
 use crate::resource::{Context, View};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use axum::response::Response;
 use http::HeaderValue;
 use hyperverge_api_types::{ReportSchedule, ReportScheduleState};
+use hyperverge_control_core::ids::ReportScheduleId;
 use hyperverge_control_core::report::ScheduleSpec;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::report_mails::{self, StoredSchedule};
 use hyperverge_control_store::{StoreError, Table, audit};
@@ -45,7 +47,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 async fn send(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<ReportScheduleId>,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let schedule = ScheduleSpec::TABLE.lock(&mut tx, caller.organisation, id).await?;
@@ -75,7 +77,7 @@ impl View for ReportSchedule {
     fn change(
         row: &mut Self::Row,
         change: Self::Change,
-        _: i64,
+        _: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         change.apply(row)
     }
@@ -107,8 +109,11 @@ impl View for ReportSchedule {
         for row in rows {
             let mails = report_mails::newest(at.tx, at.caller.organisation, &row).await?;
             shown.push(Self {
-                id: row.id,
-                state: ReportScheduleState { next_at: Timestamp(row.spec.next(at.now).1), mails },
+                id: row.id.as_uuid(),
+                state: ReportScheduleState {
+                    next_at: ApiTimestamp::from(row.spec.next(at.now).1),
+                    mails,
+                },
                 name: row.spec.name,
                 title: row.spec.title,
                 to: row.spec.to,
@@ -119,8 +124,8 @@ impl View for ReportSchedule {
                 group_by: row.spec.group_by,
                 public: row.spec.public,
                 revision: row.revision,
-                created_at: Timestamp(row.created_at),
-                updated_at: Timestamp(row.updated_at),
+                created_at: ApiTimestamp::from(row.created_at),
+                updated_at: ApiTimestamp::from(row.updated_at),
                 source: owners.remove(&row.id),
             });
         }

@@ -6,12 +6,13 @@ use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
 use crate::page::{Page, Paged};
 use crate::precondition::IfMatch;
-use crate::{Api, Problem, Timestamp, resource, returned};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, resource, returned};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::ids::{IncidentId, SuppressionId};
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
@@ -26,14 +27,14 @@ impl SuppressionView for types::Silence {
     const KIND: SuppressionKind = SuppressionKind::Silence;
 
     fn new(comment: String, shared: types::Suppression, extras: Extras) -> Self {
-        Self { comment, incident_id: extras.incident_id, shared }
+        Self { comment, incident_id: extras.incident_id.map(IncidentId::as_uuid), shared }
     }
 
     fn shared(&self) -> &types::Suppression {
         &self.shared
     }
 
-    fn next_starts_at(&self) -> Option<Timestamp> {
+    fn next_starts_at(&self) -> Option<ApiTimestamp> {
         None
     }
 }
@@ -43,7 +44,7 @@ impl SuppressionView for types::Silence {
 #[serde(deny_unknown_fields)]
 struct SilenceChange {
     /// The new end, which must be in the future. To end the silence now, use `DELETE`.
-    ends_at: Option<Timestamp>,
+    ends_at: Option<ApiTimestamp>,
     #[schema(value_type = Option<inputs::Line>)]
     comment: Option<String>,
     /// Cannot change. You can leave it out.
@@ -51,7 +52,7 @@ struct SilenceChange {
     /// Cannot change. You can leave it out.
     incident_id: Option<Uuid>,
     /// Cannot change. You can leave it out.
-    starts_at: Option<Timestamp>,
+    starts_at: Option<ApiTimestamp>,
 }
 
 /// Lists silences, the newest first. Ended ones are kept as long as results.
@@ -78,7 +79,7 @@ async fn create(
     let new = body.copied(&returned::SILENCE)?.map(|new: types::NewSilence| New {
         text: new.comment,
         matchers: new.matchers,
-        incident_id: new.incident_id,
+        incident_id: new.incident_id.map(IncidentId::from_uuid),
         starts_at: new.starts_at,
         ends_at: new.ends_at,
         repeats: None,
@@ -93,7 +94,7 @@ async fn create(
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<SuppressionId>,
 ) -> Result<Response, Problem> {
     resource::get::<types::Silence>(&api, caller, id).await
 }
@@ -107,7 +108,7 @@ async fn get(
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SuppressionId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -115,7 +116,7 @@ async fn patch(
     let change = change.map(|change: SilenceChange| Change {
         text: change.comment,
         matchers: change.matchers,
-        incident_id: change.incident_id,
+        incident_id: change.incident_id.map(IncidentId::from_uuid),
         is_from_file: false,
         starts_at: change.starts_at,
         ends_at: change.ends_at,
@@ -132,7 +133,7 @@ async fn patch(
 async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SuppressionId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     suppressions::end::<types::Silence>(&api, caller, id, &preconditions).await

@@ -6,13 +6,15 @@ use crate::input::{Id, JsonBody, Params};
 use crate::page::{Page, PageQuery, Paged};
 use crate::precondition::{IfMatch, etag};
 use crate::resource::{self, Context, View};
-use crate::{Api, Problem, Timestamp, limits, returned};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, limits, returned};
 use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::ids::{IncidentId, StatusPageId, StatusPostId};
 use hyperverge_control_core::status_page::{Post, StatusPage, Update};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, STATUS_POSTS, StoredPost};
 use hyperverge_control_store::{
     StoreError, Table, incidents, monitors, params, status_subscribers,
@@ -40,8 +42,8 @@ pub(crate) struct StatusPostChange {
     title: Option<String>,
     #[schema(max_items = 200)]
     parts: Option<Vec<String>>,
-    starts_at: Option<Timestamp>,
-    ends_at: Option<Timestamp>,
+    starts_at: Option<ApiTimestamp>,
+    ends_at: Option<ApiTimestamp>,
     /// Replaces the whole list.
     #[schema(max_items = 200)]
     updates: Option<Vec<types::NewStatusUpdate>>,
@@ -65,8 +67,8 @@ struct PostsQuery {
 async fn defaults(
     at: &mut Context<'_>,
     page: &StatusPage,
-    incident: Option<Uuid>,
-) -> Result<(i64, Vec<String>), Problem> {
+    incident: Option<IncidentId>,
+) -> Result<(Timestamp, Vec<String>), Problem> {
     let Some(id) = incident else { return Ok((at.now, Vec::new())) };
     let Some(incident) = incidents::get(at.tx, at.caller.organisation, id).await? else {
         return Err(Problem::field("incident_id", "names an incident that does not exist"));
@@ -80,8 +82,8 @@ async fn defaults(
     Ok((start, parts.map(|part| part.name.clone()).collect()))
 }
 
-fn updates(bodies: Vec<types::NewStatusUpdate>, now: i64) -> Vec<Update> {
-    let at = |body: &types::NewStatusUpdate| body.at.map_or(now, |at| at.0);
+fn updates(bodies: Vec<types::NewStatusUpdate>, now: Timestamp) -> Vec<Update> {
+    let at = |body: &types::NewStatusUpdate| body.at.map_or(now, Timestamp::from);
     let update = |body: types::NewStatusUpdate| Update {
         at: at(&body),
         state: body.state,
@@ -97,9 +99,9 @@ fn updates(bodies: Vec<types::NewStatusUpdate>, now: i64) -> Vec<Update> {
 async fn tell_subscribers(
     at: &mut Context<'_>,
     row: &StoredPost,
-    said_at: i64,
+    said_at: Timestamp,
 ) -> Result<(), StoreError> {
-    let news = i64::try_from(limits::STATUS_NEWS.as_millis()).unwrap_or(i64::MAX);
+    let news = TimeDelta::from_std(limits::STATUS_NEWS);
     if said_at < at.now.saturating_sub(news) {
         return Ok(());
     }
@@ -126,14 +128,15 @@ impl View for types::StatusPost {
             return Err(Problem::field("page", "names a status page that does not exist"));
         };
         let now = at.now;
-        let (starts_at, parts) = defaults(at, &page.page, new.incident_id).await?;
+        let (starts_at, parts) =
+            defaults(at, &page.page, new.incident_id.map(IncidentId::from_uuid)).await?;
         let post = Post {
             id: hyperverge_control_base::clock::new_id(),
             kind: new.kind,
             title: new.title,
             parts: new.parts.unwrap_or(parts),
-            starts_at: new.starts_at.map_or(starts_at, |at| at.0),
-            ends_at: new.ends_at.map(|at| at.0),
+            starts_at: new.starts_at.map_or(starts_at, Timestamp::from),
+            ends_at: new.ends_at.map(Timestamp::from),
             updates: updates(new.updates, now),
             from_window: false,
         }
@@ -141,7 +144,7 @@ impl View for types::StatusPost {
         let said_at = post.changed_at();
         let row = StoredPost {
             page_id: page.id,
-            incident_id: new.incident_id,
+            incident_id: new.incident_id.map(IncidentId::from_uuid),
             post,
             revision: 1,
             created_at: now,
@@ -154,14 +157,14 @@ impl View for types::StatusPost {
     fn change(
         row: &mut StoredPost,
         change: StatusPostChange,
-        now: i64,
+        now: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         let post = row.post.clone();
         row.post = Post {
             title: change.title.unwrap_or(post.title),
             parts: change.parts.unwrap_or(post.parts),
-            starts_at: change.starts_at.map_or(post.starts_at, |at| at.0),
-            ends_at: change.ends_at.map(|at| at.0).or(post.ends_at),
+            starts_at: change.starts_at.map_or(post.starts_at, Timestamp::from),
+            ends_at: change.ends_at.map(Timestamp::from).or(post.ends_at),
             updates: change.updates.map_or(post.updates, |sent| updates(sent, now)),
             ..post
         }
@@ -193,28 +196,28 @@ impl View for types::StatusPost {
     async fn show(at: &mut Context<'_>, rows: Vec<StoredPost>) -> Result<Vec<Self>, StoreError> {
         let organisation = at.caller.organisation;
         let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::STATUS_PAGES, Vec::new());
-        let names: BTreeMap<Uuid, String> =
+        let names: BTreeMap<StatusPageId, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
         let update = |Update { at, state, text, cancelled }| types::StatusUpdate {
             cancelled,
-            at: Timestamp(at),
+            at: ApiTimestamp::from(at),
             state: types::Word::Known(state),
             text,
         };
         let show = |stored: StoredPost| Self {
-            id: stored.post.id,
-            incident_id: stored.incident_id,
+            id: stored.post.id.as_uuid(),
+            incident_id: stored.incident_id.map(IncidentId::as_uuid),
             from_window: stored.post.from_window,
             page: names.get(&stored.page_id).cloned().unwrap_or_default(),
             kind: stored.post.kind.into(),
             title: stored.post.title,
             parts: stored.post.parts,
-            starts_at: Timestamp(stored.post.starts_at),
-            ends_at: stored.post.ends_at.map(Timestamp),
+            starts_at: ApiTimestamp::from(stored.post.starts_at),
+            ends_at: stored.post.ends_at.map(ApiTimestamp::from),
             updates: stored.post.updates.into_iter().map(update).collect(),
             revision: stored.revision,
-            created_at: Timestamp(stored.created_at),
-            updated_at: Timestamp(stored.updated_at),
+            created_at: ApiTimestamp::from(stored.created_at),
+            updated_at: ApiTimestamp::from(stored.updated_at),
         };
         Ok(rows.into_iter().map(show).collect())
     }
@@ -261,7 +264,7 @@ async fn create(
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<StatusPostId>,
 ) -> Result<Response, Problem> {
     resource::get::<types::StatusPost>(&api, caller, id).await
 }
@@ -274,7 +277,7 @@ async fn get(
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<StatusPostId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -293,7 +296,7 @@ async fn patch(
 async fn update(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<StatusPostId>,
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let new: types::NewStatusUpdate = body.read()?;
@@ -308,13 +311,13 @@ async fn update(
         return Err(Problem::invalid(problems));
     }
     let earlier = row.post.updates.iter().map(|update| types::NewStatusUpdate {
-        at: Some(Timestamp(update.at)),
+        at: Some(ApiTimestamp::from(update.at)),
         state: update.state,
         cancelled: update.cancelled,
         text: update.text.clone(),
     });
-    let said_at = new.at.map_or(now, |at| at.0);
-    let new = types::NewStatusUpdate { at: Some(Timestamp(said_at)), ..new };
+    let said_at = new.at.map_or(now, Timestamp::from);
+    let new = types::NewStatusUpdate { at: Some(ApiTimestamp::from(said_at)), ..new };
     let value = StatusPostChange {
         title: None,
         parts: None,
@@ -340,7 +343,7 @@ async fn update(
 async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<StatusPostId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;

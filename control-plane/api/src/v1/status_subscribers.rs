@@ -3,10 +3,11 @@
 use crate::caller::Editor;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::SubscriberId;
 use hyperverge_control_store::{audit, status_subscribers};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -30,11 +31,11 @@ async fn list(
             .await?;
     let page = Paged::new(found, &query, |(one, _)| one.id.to_string())?;
     Ok(page.map(|(one, page)| types::StatusSubscriber {
-        id: one.id,
+        id: one.id.as_uuid(),
         page,
         kind: one.kind.into(),
         address: one.address,
-        created_at: Timestamp(one.created_at),
+        created_at: ApiTimestamp::from(one.created_at),
     }))
 }
 
@@ -44,7 +45,7 @@ async fn list(
 async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SubscriberId>,
 ) -> Result<StatusCode, Problem> {
     const NAME: &str = "status subscriber";
     let mut tx = api.shared.store.begin().await?;

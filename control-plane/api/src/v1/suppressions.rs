@@ -3,24 +3,25 @@
 use crate::page::{PageQuery, Paged};
 use crate::precondition::{IfMatch, digest, etag_in_state, with_source};
 use crate::resource::{self, Context, View};
-use crate::{Api, Problem, Timestamp, limits};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::SuppressionState;
 use hyperverge_control_core::audit::Auditable;
+use hyperverge_control_core::ids::{IncidentId, SuppressionId};
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::NameChanges;
 use hyperverge_control_core::notification::repeat::{NEVER, NEXT_WITHIN_MS, Repeats};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
 use hyperverge_control_store::{StoreError, Table, Tx, Value, incidents, monitors, params};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::ops::Range;
-use uuid::Uuid;
 
 fn read_matchers(body: types::Matchers) -> Matchers {
     Matchers { labels: body.labels, monitors: body.monitors }
@@ -28,12 +29,17 @@ fn read_matchers(body: types::Matchers) -> Matchers {
 
 fn show_repeats(repeats: Repeats) -> types::Repeats {
     let Repeats { on, monthly, time_zone, until } = repeats;
-    types::Repeats { on, monthly, time_zone, until: (until < NEVER).then_some(Timestamp(until)) }
+    types::Repeats {
+        on,
+        monthly,
+        time_zone,
+        until: (until < NEVER).then_some(ApiTimestamp::from(until)),
+    }
 }
 
 /// The first time of one that is created at `now`.
-pub(super) fn first_time(new: &New, repeats: Option<&Repeats>, now: i64) -> Range<i64> {
-    let asked = new.starts_at.map_or(now, |at| at.0)..new.ends_at.0;
+pub(super) fn first_time(new: &New, repeats: Option<&Repeats>, now: Timestamp) -> Range<Timestamp> {
+    let asked = new.starts_at.map_or(now, Timestamp::from)..Timestamp::from(new.ends_at);
     let first = repeats.filter(|_| !asked.is_empty()).and_then(|it| it.first(&asked, now));
     // A start in the past would also cover notifications that were sent already.
     first.unwrap_or(asked.start.max(now)..asked.end)
@@ -58,9 +64,9 @@ pub(super) struct SuppressionsQuery {
 pub(crate) struct New {
     pub text: String,
     pub matchers: types::Matchers,
-    pub incident_id: Option<Uuid>,
-    pub starts_at: Option<Timestamp>,
-    pub ends_at: Timestamp,
+    pub incident_id: Option<IncidentId>,
+    pub starts_at: Option<ApiTimestamp>,
+    pub ends_at: ApiTimestamp,
     pub repeats: Option<types::Repeats>,
 }
 
@@ -68,19 +74,19 @@ pub(crate) struct New {
 pub(crate) struct Change {
     pub text: Option<String>,
     pub matchers: Option<types::Matchers>,
-    pub incident_id: Option<Uuid>,
+    pub incident_id: Option<IncidentId>,
     /// A file may change `matchers.monitors`, because a rename must not block it.
     pub is_from_file: bool,
-    pub starts_at: Option<Timestamp>,
-    pub ends_at: Option<Timestamp>,
+    pub starts_at: Option<ApiTimestamp>,
+    pub ends_at: Option<ApiTimestamp>,
     pub repeats: Option<types::Repeats>,
 }
 
 /// The fields that only one kind has.
 pub(super) struct Extras {
-    pub(super) incident_id: Option<Uuid>,
+    pub(super) incident_id: Option<IncidentId>,
     pub(super) repeats: Option<types::Repeats>,
-    pub(super) next_starts_at: Option<Timestamp>,
+    pub(super) next_starts_at: Option<ApiTimestamp>,
 }
 
 /// The answer of one kind.
@@ -89,7 +95,7 @@ pub(super) trait SuppressionView: Auditable + Serialize + Send + Sync {
 
     fn new(text: String, shared: types::Suppression, extras: Extras) -> Self;
     fn shared(&self) -> &types::Suppression;
-    fn next_starts_at(&self) -> Option<Timestamp>;
+    fn next_starts_at(&self) -> Option<ApiTimestamp>;
 }
 
 impl<V: SuppressionView> View for V {
@@ -157,7 +163,7 @@ impl<V: SuppressionView> View for V {
     fn change(
         row: &mut StoredSuppression,
         change: Change,
-        now: i64,
+        now: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         // It must not change any more, because `explain` shows what was active in the past.
         if row.over_at() <= now {
@@ -168,7 +174,8 @@ impl<V: SuppressionView> View for V {
         }
         let present = &mut row.suppression;
         let matchers = change.matchers.is_some_and(|sent| read_matchers(sent) != present.matchers);
-        let starts_at = change.starts_at.is_some_and(|sent| sent.0 != present.starts_at);
+        let starts_at =
+            change.starts_at.is_some_and(|sent| Timestamp::from(sent) != present.starts_at);
         if let Some(text) = change.text {
             present.text = text;
         }
@@ -182,8 +189,10 @@ impl<V: SuppressionView> View for V {
             (_, None) => {}
         }
         match change.ends_at {
-            Some(sent) if row.repeats.is_some() => ends_at = sent.0 != present.ends_at,
-            Some(sent) => present.ends_at = sent.0,
+            Some(sent) if row.repeats.is_some() => {
+                ends_at = Timestamp::from(sent) != present.ends_at
+            }
+            Some(sent) => present.ends_at = Timestamp::from(sent),
             None => {}
         }
         let fields = [
@@ -213,7 +222,7 @@ impl<V: SuppressionView> View for V {
         Ok(problems)
     }
 
-    fn counted(now: i64) -> Vec<Value> {
+    fn counted(now: Timestamp) -> Vec<Value> {
         params![now]
     }
 
@@ -229,11 +238,11 @@ impl<V: SuppressionView> View for V {
         let show = |row: StoredSuppression| {
             let soon = at.now..at.now + NEXT_WITHIN_MS;
             let next = row.times(&soon).into_iter().find(|time| time.end > at.now);
-            let next_starts_at = next.as_ref().map(|time| Timestamp(time.start));
+            let next_starts_at = next.as_ref().map(|time| ApiTimestamp::from(time.start));
             let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =
                 row.suppression;
             let shared = types::Suppression {
-                id,
+                id: id.as_uuid(),
                 source: owners.get(&id).cloned(),
                 unknown_monitors: matchers.monitors.iter().filter(is_unknown).cloned().collect(),
                 matchers: matchers.into(),
@@ -245,10 +254,10 @@ impl<V: SuppressionView> View for V {
                     Some(time) if time.start > at.now => SuppressionState::Pending,
                     Some(_) => SuppressionState::Active,
                 }),
-                starts_at: Timestamp(starts_at),
-                ends_at: Timestamp(ends_at),
-                created_by: row.created_by,
-                created_at: Timestamp(row.created_at),
+                starts_at: ApiTimestamp::from(starts_at),
+                ends_at: ApiTimestamp::from(ends_at),
+                created_by: row.created_by.as_uuid(),
+                created_at: ApiTimestamp::from(row.created_at),
                 revision: row.revision,
             };
             let schedule = Extras {
@@ -286,7 +295,7 @@ pub(super) async fn list<V: SuppressionView>(
 pub(super) async fn end<V: SuppressionView>(
     api: &Api,
     caller: Caller,
-    id: Uuid,
+    id: SuppressionId,
     preconditions: &IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;

@@ -1,8 +1,9 @@
 //! Clients send back what they read, and people write one thing in several forms.
 
 use http::Method;
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 /// Makes one of each kind that can be changed, and says its path.
 async fn things(app: &App, token: &str) -> Vec<String> {
     let matchers = json!({ "monitors": ["*"] });
-    let ends_at = Timestamp(clock::wall_ms() + 3_600_000);
+    let ends_at = ApiTimestamp::from(clock::wall_ms() + TimeDelta::from_hours(1));
     let mut paths = Vec::new();
     for (kind, body) in [
         ("monitors", json!({ "name": "shop", "target": "https://example.com/", "timeout": "5s" })),
@@ -180,7 +181,7 @@ async fn other_forms_mean_the_same() {
         let found = app.get("/monitors?region=EU%20West&kind=HTTP", &token).await.expect(200).json();
         assert_eq!(found["items"][0]["id"], made["id"]);
 
-        let ends_at = clock::wall_ms() / 1_000 + 3_600;
+        let ends_at = clock::wall_ms().as_secs() + 3_600;
         let silence = json!({ "comment": "a", "matchers": { "monitors": made["id"] }, "ends_at": ends_at });
         let silence = app.post("/api/v1/silences", &token, silence).await.expect(201).json();
         assert_eq!(silence["matchers"]["monitors"], json!(["my-website"]));

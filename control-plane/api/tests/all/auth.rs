@@ -1,5 +1,6 @@
 //! Registering, signing in, staying signed in, and being signed out.
 
+use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users;
 use hyperverge_test_fixtures::app::{App, PASSWORD};
@@ -97,7 +98,9 @@ async fn logout_and_a_changed_role_hold_at_once() {
     let pair = app.login("ann@example.com").await;
     let id = |name: &str| registered[name].as_str().unwrap().parse().unwrap();
     let mut tx = app.shared.store.begin().await.unwrap();
-    let changed = users::change_role(&mut tx, id("organisation_id"), id("id"), Role::Viewer);
+    let organisation = OrganisationId::from_uuid(id("organisation_id"));
+    let user = UserId::from_uuid(id("id"));
+    let changed = users::change_role(&mut tx, organisation, user, Role::Viewer);
     assert!(changed.await.unwrap());
     tx.commit().await.unwrap();
     let access = pair["access_token"].as_str().unwrap();

@@ -4,6 +4,7 @@ use http::Method;
 use hyperverge_test_fixtures::editor::{Editor, id};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 const HOOK: &str = "https://example.com/hook";
 
@@ -36,7 +37,7 @@ async fn rename_changes_monitors_routes_escalations_and_objectives() {
         assert_eq!(editor.get(&unrelated).await["revision"], 1);
         for path in [&monitor, &route, &late, &slo] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
-            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id(path))).await;
+            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id::<Uuid>(path))).await;
             assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
         }
     })

@@ -1,5 +1,6 @@
 //! The comparison of regions, and their differences.
 
+use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::utc;
 use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
 use hyperverge_test_fixtures::editor::time;
@@ -85,7 +86,7 @@ async fn failure_differs_until_all_regions_have_it() {
 async fn time_outside_the_phases_is_no_latency() {
     on_both(async |store| {
         let mut checked = Checked::new(store).await;
-        checked.check(30, |_, _, row| row.ended_us += 2_000_000).await;
+        checked.check(30, |_, _, row| row.ended_us += Micros::from_micros(2_000_000)).await;
         let cell = &checked.get("region-comparison").await["items"][0]["regions"][0];
         assert!((98.0..102.0).contains(&cell["p99"].as_f64().unwrap()), "{cell}");
         assert_eq!(cell["slowdowns"], json!([]));

@@ -1,5 +1,7 @@
 //! The filters of results, and the evidence of incidents.
 
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_control_store::regions;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_protocol::wire;
@@ -8,14 +10,13 @@ use hyperverge_test_fixtures::seed::enrolled;
 use hyperverge_test_fixtures::seed::opened;
 use prost::Message;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 /// Two minutes before the incident of [`opened`] began.
-const FIRST_US: i64 = 1_769_860_680_000_000;
+const FIRST_US: TimestampMicros = TimestampMicros::from_micros(1_769_860_680_000_000);
 
 /// `.` is a success, `s` is slow, and `x` fails.
-fn result(monitor_id: Uuid, slot: i64, letter: char) -> NewResult {
-    let due_us = FIRST_US + slot * 60_000_000;
+fn result(monitor_id: MonitorId, slot: i64, letter: char) -> NewResult {
+    let due_us = FIRST_US + slot * Micros::from_secs(60);
     let header = wire::AnswerHeader { name: "retry-after".into(), value: "<b>120".into() };
     let tls =
         wire::TlsDetails { subject: "shop".into(), issuer: "R3".into(), ..Default::default() };
@@ -32,11 +33,11 @@ fn result(monitor_id: Uuid, slot: i64, letter: char) -> NewResult {
         slot,
         due_us,
         started_us: due_us,
-        ended_us: due_us + 50_000,
+        ended_us: due_us + Micros::from_micros(50_000),
         outcome,
         reason: reason.map(str::to_owned),
         status: Some(status),
-        tls_us: Some(40_000),
+        tls_us: Some(Micros::from_micros(40_000)),
         details: Some(details.encode_to_vec()),
         ..NewResult::default()
     }
@@ -54,7 +55,7 @@ async fn checked(app: &App, checks: &[(&str, &str)]) -> (String, String, String)
             region_id: regions::by_name(&mut tx, organisation, region).await.unwrap().unwrap().id,
             agent_id,
             undated: false,
-            received_at: FIRST_US / 1_000,
+            received_at: FIRST_US.to_millis(),
             complete_through: None,
         };
         let row = |(slot, letter)| result(monitor.parse().unwrap(), slot, letter);

@@ -1,18 +1,19 @@
 //! Explanations of a degraded monitor. Its notifications have low priority, and go to its channels.
 
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::Store;
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use uuid::Uuid;
 
 /// The monitor `shop` in three regions, and a person who asks for explanations.
 struct Shop {
     scene: Scene,
-    monitor: Uuid,
+    monitor: MonitorId,
     app: App,
     token: String,
 }
@@ -61,7 +62,7 @@ async fn the_silence_that_suppresses_a_low_priority_notification_is_named() {
     on_both(async |store| {
         let mut shop = Shop::new(store).await;
         let now = shop.app.shared.store.now().await.unwrap();
-        let silence = json!({ "comment": "deploy", "ends_at": Timestamp(now + 3_600_000),
+        let silence = json!({ "comment": "deploy", "ends_at": ApiTimestamp::from(now + TimeDelta::from_hours(1)),
             "matchers": { "monitors": ["shop"] } });
         shop.app.post("/api/v1/silences", &shop.token, silence).await.expect(201);
         shop.degrade().await;

@@ -1,13 +1,13 @@
 //! Groups as people see them: with their cause, their members, and from each member.
 
 use http::Method;
+use hyperverge_control_core::ids::{GroupId, IncidentId};
 use hyperverge_control_store::groups::{self};
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::seed::grouped;
 use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 #[tokio::test]
 async fn a_group_shows_its_cause_and_its_members() {
@@ -17,7 +17,7 @@ async fn a_group_shows_its_cause_and_its_members() {
         let mut incidents = Vec::new();
         for name in ["shop", "search", "alone"] {
             let (id, monitor) = opened(&app, organisation, name).await;
-            incidents.push((id.parse::<Uuid>().unwrap(), monitor));
+            incidents.push((id.parse::<IncidentId>().unwrap(), monitor));
         }
         let members = [incidents[0].0, incidents[1].0];
         let group = grouped(&app, organisation, &members).await;
@@ -78,7 +78,7 @@ async fn groups_come_in_pages_and_by_state() {
         let listed = async |query: &str| {
             let page = app.get(&format!("/api/v1/groups?{query}"), &token).await.expect(200).json();
             let items = page["items"].as_array().unwrap().clone();
-            let ids: Vec<Uuid> =
+            let ids: Vec<GroupId> =
                 items.iter().map(|item| item["id"].as_str().unwrap().parse().unwrap()).collect();
             (ids, page["next_cursor"].as_str().map(str::to_owned))
         };

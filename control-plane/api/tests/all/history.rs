@@ -1,25 +1,32 @@
 //! Uptime, charts, lanes of incidents, and the size of the database.
 
 use crate::results::watched;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::seed::opened;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-const HOUR_MS: i64 = 3_600_000;
-const DAY_MS: i64 = 24 * HOUR_MS;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// Records verdicts of a monitor, each so many ms ago.
-async fn stood(app: &App, organisation: Uuid, monitor: &str, verdicts: &[(i64, &str)]) -> i64 {
+async fn stood(
+    app: &App,
+    organisation: OrganisationId,
+    monitor: &str,
+    verdicts: &[(TimeDelta, &str)],
+) -> Timestamp {
     const SQL: &str = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         VALUES ($1, $2, $3, $4)";
-    let monitor: Uuid = monitor.parse().unwrap();
+    let monitor: MonitorId = monitor.parse().unwrap();
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     tx.execute("DELETE FROM verdicts", params![]).await.unwrap();
     for (ago, verdict) in verdicts {
-        tx.execute(SQL, params![organisation, monitor, now - ago, *verdict]).await.unwrap();
+        tx.execute(SQL, params![organisation, monitor, now - *ago, *verdict]).await.unwrap();
     }
     tx.commit().await.unwrap();
     now
@@ -32,8 +39,9 @@ async fn uptime_is_time_and_leaves_maintenance_out() {
     let (_, id) = opened(&app, organisation, "checkout").await;
     let verdicts = [(10 * DAY_MS, "up"), (5 * HOUR_MS, "down"), (4 * HOUR_MS, "up")];
     let now = stood(&app, organisation, &id, &verdicts).await;
-    let at = |ago: i64| (now - ago).to_string();
-    let path = format!("/api/v1/history?monitor={id}&from={}&to={}", at(8 * HOUR_MS), at(0));
+    let at = |ago: TimeDelta| (now - ago).to_string();
+    let path =
+        format!("/api/v1/history?monitor={id}&from={}&to={}", at(8 * HOUR_MS), at(TimeDelta::ZERO));
     let seen = app.get(&path, &token).await.expect(200).json();
     let item = &seen["items"][0];
     assert_eq!(item["monitor"], json!(id));
@@ -113,7 +121,7 @@ async fn an_incident_is_shown_region_by_region() {
     let mut tx = app.shared.store.begin().await.unwrap();
     // The incident began when the results of the first monitor say so.
     let series = "UPDATE series SET monitor_id = $1";
-    let other: Uuid = other.parse().unwrap();
+    let other: MonitorId = other.parse().unwrap();
     tx.execute(series, params![other]).await.unwrap();
     tx.commit().await.unwrap();
     assert_ne!(monitor, other.to_string());

@@ -2,34 +2,35 @@
 
 use axum::body::Body;
 use http::{Method, Request};
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::suppressions;
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
-const HOUR_MS: i64 = 3_600_000;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// The two resources, with what each calls its text.
 const BOTH: [(&str, &str); 2] =
     [("/api/v1/silences", "comment"), ("/api/v1/maintenance-windows", "name")];
 
-async fn now(app: &App) -> i64 {
+async fn now(app: &App) -> Timestamp {
     app.shared.store.now().await.unwrap()
 }
 
-fn at(ms: i64) -> Value {
-    serde_json::to_value(Timestamp(ms)).unwrap()
+fn at(ms: Timestamp) -> Value {
+    serde_json::to_value(ApiTimestamp::from(ms)).unwrap()
 }
 
-fn hold(text: &str, starts_at: Option<i64>, ends_at: i64) -> Value {
+fn hold(text: &str, starts_at: Option<Timestamp>, ends_at: Timestamp) -> Value {
     json!({ text: "the move", "matchers": { "monitors": ["shop"] },
         "starts_at": starts_at.map(at), "ends_at": at(ends_at) })
 }
 
 /// What the correlator would see at `when`: the names or comments of active ones.
-async fn active(app: &App, organisation: Uuid, when: i64) -> Vec<String> {
+async fn active(app: &App, organisation: OrganisationId, when: Timestamp) -> Vec<String> {
     let mut tx = app.shared.store.read().await.unwrap();
     let found = suppressions::active(&mut tx, organisation, when).await.unwrap();
     found.into_iter().map(|one| one.text).collect()
@@ -49,7 +50,10 @@ async fn suppression_is_active_from_start_to_end_and_is_kept() {
             assert_eq!((&made["state"], &made[text]), (&json!("active"), &json!("the move")));
             let one = format!("{path}/{}", made["id"].as_str().unwrap());
             assert_eq!(app.get(&one, &token).await.expect(200).json(), made);
-            assert_eq!(active(&app, organisation, now + HOUR_MS - 1).await, ["the move"]);
+            assert_eq!(
+                active(&app, organisation, now + HOUR_MS - TimeDelta::from_millis(1)).await,
+                ["the move"]
+            );
             assert!(active(&app, organisation, now + HOUR_MS).await.is_empty(), "its end");
 
             let longer = json!({ "ends_at": at(now + 2 * HOUR_MS), text: "it takes longer" });
@@ -63,13 +67,17 @@ async fn suppression_is_active_from_start_to_end_and_is_kept() {
             let over = app.get(&one, &token).await.expect(200).json();
             assert_eq!((&over["state"], &over["revision"]), (&json!("expired"), &json!(3)));
             assert!(active(&app, organisation, now + HOUR_MS).await.is_empty());
-            let ended: i64 = {
-                let ended: Timestamp = over["ends_at"].as_str().unwrap().parse().unwrap();
-                ended.0
+            let ended: Timestamp = {
+                let ended: ApiTimestamp = over["ends_at"].as_str().unwrap().parse().unwrap();
+                ended.into()
             };
-            let began: Timestamp = over["starts_at"].as_str().unwrap().parse().unwrap();
-            if ended > began.0 {
-                assert_eq!(active(&app, organisation, ended - 1).await.len(), 1, "the past stays");
+            let began: ApiTimestamp = over["starts_at"].as_str().unwrap().parse().unwrap();
+            if ended > Timestamp::from(began) {
+                assert_eq!(
+                    active(&app, organisation, ended - TimeDelta::MILLISECOND).await.len(),
+                    1,
+                    "the past stays"
+                );
             }
             let again = json!({ "ends_at": at(now + 9 * HOUR_MS) });
             app.call(Method::PATCH, &one, &token, again).await.expect(409);
@@ -86,7 +94,7 @@ async fn lists_show_the_newest_first_and_what_is_active() {
         for (path, text) in BOTH {
             let now = now(&app).await;
             let mut ids = Vec::new();
-            for starts in [None, Some(now + HOUR_MS), Some(1)] {
+            for starts in [None, Some(now + HOUR_MS), Some(Timestamp::from_millis(1))] {
                 let body = hold(text, starts, now + 2 * HOUR_MS);
                 let made = app.post(path, &token, body).await.expect(201).json();
                 ids.push(made["id"].as_str().unwrap().to_owned());
@@ -139,7 +147,7 @@ async fn bad_ones_are_refused_by_field_and_leave_nothing() {
             ("matchers.team", with("matchers", json!({ "team": "x" }))),
             ("ends_at", with("ends_at", Value::Null)),
             ("ends_at", with("ends_at", json!("tomorrow"))),
-            ("ends_at", with("ends_at", at(now - 1))),
+            ("ends_at", with("ends_at", at(now - TimeDelta::from_millis(1)))),
             ("ends_at", with("starts_at", at(now + HOUR_MS))),
             ("ends_at", with("ends_at", at(now + 401 * 24 * HOUR_MS))),
             ("starts_at", with("starts_at", json!(5))),
@@ -155,7 +163,7 @@ async fn bad_ones_are_refused_by_field_and_leave_nothing() {
         let made = app.post(path, &token, hold(text, None, now + HOUR_MS)).await.expect(201);
         let one = format!("{path}/{}", made.json()["id"].as_str().unwrap());
         for (field, body) in [
-            ("ends_at", json!({ "ends_at": at(1) })),
+            ("ends_at", json!({ "ends_at": at(Timestamp::from_millis(1)) })),
             (text, json!({ text: " " })),
             ("matchers", json!({ "matchers": { "monitors": ["*"] } })),
             ("starts_at", json!({ "starts_at": at(now) })),

@@ -2,16 +2,17 @@
 
 use axum::body::Body;
 use http::{Method, Request};
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ChannelId, GroupId, OrganisationId};
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::deliveries;
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 async fn ids(app: &App, token: &str, query: &str) -> Vec<String> {
     let page = app.get(&format!("/api/v1/incidents?{query}"), token).await.expect(200).json();
@@ -19,8 +20,8 @@ async fn ids(app: &App, token: &str, query: &str) -> Vec<String> {
     items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect()
 }
 
-fn at(ms: i64) -> String {
-    serde_json::to_value(Timestamp(ms)).unwrap().as_str().unwrap().to_owned()
+fn at(ms: Timestamp) -> String {
+    serde_json::to_value(ApiTimestamp::from(ms)).unwrap().as_str().unwrap().to_owned()
 }
 
 #[tokio::test]
@@ -114,14 +115,17 @@ async fn lists_are_filtered_by_all_that_an_incident_is() {
         {
             assert!(ids(&app, &owner, query).await.is_empty(), "{query}");
         }
-        let group = format!("group={}", clock::new_id());
+        let group = format!("group={}", clock::new_id::<GroupId>());
         assert!(ids(&app, &owner, &group).await.is_empty());
         // What lasted then, not only what began then.
         assert_eq!(
-            ids(&app, &owner, &format!("since={}", at(now + 60_000))).await,
+            ids(&app, &owner, &format!("since={}", at(now + TimeDelta::from_mins(1)))).await,
             [open.as_str()]
         );
-        assert_eq!(ids(&app, &owner, &format!("since={}", at(now - 60_000))).await, both);
+        assert_eq!(
+            ids(&app, &owner, &format!("since={}", at(now - TimeDelta::from_mins(1)))).await,
+            both
+        );
         assert!(
             ids(&app, &owner, "until=2026-01-31T12:00:00Z").await.is_empty(),
             "they begin then"
@@ -143,11 +147,11 @@ async fn lists_are_filtered_by_all_that_an_incident_is() {
 }
 
 /// A delivery of the incident's opening to a new channel.
-async fn notified(app: &App, owner: &str, organisation_id: Uuid, incident: &str) {
+async fn notified(app: &App, owner: &str, organisation_id: OrganisationId, incident: &str) {
     let hook =
         json!({ "name": "on-call", "kind": "webhook", "config": { "url": "https://a.example/" } });
     let channel = app.post("/api/v1/channels", owner, hook).await.expect(201).json();
-    let channel_id: Uuid = channel["id"].as_str().unwrap().parse().unwrap();
+    let channel_id: ChannelId = channel["id"].as_str().unwrap().parse().unwrap();
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let notice: Notice = serde_json::from_value(json!({

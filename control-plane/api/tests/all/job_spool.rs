@@ -1,6 +1,7 @@
 //! On SQLite, a job's report does not wait for a bulk request that holds the writer.
 
 use super::heartbeats::{report, with_job};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::job_reports;
 use hyperverge_control_store::{BulkWrites, params};
 use hyperverge_test_fixtures::app::App;
@@ -71,7 +72,7 @@ async fn report_that_came_in_time_opens_no_incident_after_its_wait() {
     // As if the request had taken 50 minutes, and the earlier report had been 50 minutes old.
     let spool = job.app.shared.store.job_spool().unwrap();
     let mut waiting = spool.oldest().await.unwrap().remove(0);
-    waiting.report.at -= 3_000_000;
+    waiting.report.at -= TimeDelta::from_mins(50);
     assert!(spool.add(waiting).await.unwrap());
     for sql in [
         "UPDATE heartbeats SET ended_at = ended_at - 6000000, watched_since = watched_since - 6000000",

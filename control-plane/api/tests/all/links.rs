@@ -4,15 +4,22 @@ use crate::channels::webhook;
 use axum::body::Body;
 use http::header::CONTENT_TYPE;
 use http::{Method, Request};
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{Notice, NoticeKind, NoticeSubject};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::action_links;
 use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_fixtures::seed::opened;
 use serde_json::json;
-use uuid::Uuid;
 
 /// The paths of the links in a notification of `incident` that was sent at `now`.
-fn links(app: &App, organisation: Uuid, channel: Uuid, incident: &str, now: i64) -> Vec<String> {
+fn links(
+    app: &App,
+    organisation: OrganisationId,
+    channel: ChannelId,
+    incident: &str,
+    now: Timestamp,
+) -> Vec<String> {
     let notice = Notice {
         kind: NoticeKind::Opened,
         incident_id: incident.parse().unwrap(),
@@ -25,8 +32,8 @@ fn links(app: &App, organisation: Uuid, channel: Uuid, incident: &str, now: i64)
         summary: String::new(),
         cause: None,
         regions: Vec::new(),
-        started_at_ms: 1,
-        opened_at_ms: 2,
+        started_at_ms: Timestamp::from_millis(1),
+        opened_at_ms: Timestamp::from_millis(2),
         resolved_at_ms: None,
         recovered_at_ms: None,
         end: None,
@@ -99,7 +106,7 @@ async fn a_link_that_is_old_or_made_up_does_nothing() {
     let made = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
     let channel = made["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = opened(&app, organisation, "shop").await;
-    let long_ago = hyperverge_control_base::clock::wall_ms() - 4 * 86_400_000;
+    let long_ago = hyperverge_control_base::clock::wall_ms() - TimeDelta::from_days(4);
     let mut links = links(&app, organisation, channel, &incident, long_ago);
     links.extend(["/acknowledge/x".to_owned(), "/silence/%FF".to_owned()]);
     for link in links {

@@ -1,5 +1,7 @@
 //! Maintenance applies by the names and labels of its time.
 
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{params, suppressions};
 use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
 use hyperverge_test_servers::back_ends::on_both;
@@ -7,7 +9,7 @@ use serde_json::{Value, json};
 
 /// Moves the monitors' revisions and the suppressions two hours into the past. The monitors were
 /// down from three hours ago until half an hour ago.
-async fn move_into_an_outage(editor: &Editor) -> i64 {
+async fn move_into_an_outage(editor: &Editor) -> Timestamp {
     let mut tx = editor.app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     for sql in [
@@ -26,9 +28,9 @@ async fn move_into_an_outage(editor: &Editor) -> i64 {
 }
 
 /// The seconds of maintenance and of down time in the hour that began 90 minutes before `now`.
-async fn spent(editor: &Editor, monitor: &str, now: i64) -> Value {
+async fn spent(editor: &Editor, monitor: &str, now: Timestamp) -> Value {
     let (from, to) = (now - 3 * HOUR_MS / 2, now - HOUR_MS / 2);
-    let path = format!("/api/v1/history?monitor={}&from={from}&to={to}", id(monitor));
+    let path = format!("/api/v1/history?monitor={}&from={from}&to={to}", id::<MonitorId>(monitor));
     let time = editor.get(&path).await["items"][0]["time"].clone();
     json!([time["maintenance"], time["down"]])
 }
@@ -116,21 +118,28 @@ async fn repeating_window_under_way_is_active_from_its_creation() {
         assert_eq!((&made["state"], &made["starts_at"]), (&json!("active"), &time(start)));
         let (organisation, day) = (editor.organisation, 24 * HOUR_MS);
         let mut tx = store.read().await.unwrap();
-        let times = covering(&mut tx, organisation, id(&monitor), &(0..end + day)).await;
+        let times =
+            covering(&mut tx, organisation, id(&monitor), &(Timestamp::UNIX_EPOCH..end + day))
+                .await;
         let times = times.unwrap();
         assert_eq!((time(times[0].start), times[0].end), (made["created_at"].clone(), end));
         assert_eq!(times[1], start + day..end + day);
-        assert_eq!(suppressions::active(&mut tx, organisation, now - 1).await.unwrap(), []);
+        assert_eq!(
+            suppressions::active(&mut tx, organisation, now - TimeDelta::from_millis(1))
+                .await
+                .unwrap(),
+            []
+        );
     })
     .await;
 }
 
 async fn covering(
     tx: &mut hyperverge_control_store::Tx,
-    organisation: uuid::Uuid,
-    monitor: uuid::Uuid,
-    range: &std::ops::Range<i64>,
-) -> Result<Vec<std::ops::Range<i64>>, hyperverge_control_store::StoreError> {
+    organisation: OrganisationId,
+    monitor: MonitorId,
+    range: &std::ops::Range<Timestamp>,
+) -> Result<Vec<std::ops::Range<Timestamp>>, hyperverge_control_store::StoreError> {
     let mut times = suppressions::covering(tx, organisation, vec![monitor], range).await?;
     Ok(times.remove(&monitor).unwrap_or_default())
 }

@@ -1,14 +1,15 @@
 //! One change for many monitors, and maintenance that comes again.
 
 use http::Method;
-use hyperverge_control_api::Timestamp;
+use hyperverge_control_api::Timestamp as ApiTimestamp;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::suppressions;
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-const HOUR_MS: i64 = 3_600_000;
-const DAY_MS: i64 = 24 * HOUR_MS;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 #[tokio::test]
 async fn what_cannot_change_is_named_and_the_rest_changes() {
@@ -45,8 +46,8 @@ async fn what_cannot_change_is_named_and_the_rest_changes() {
     .await;
 }
 
-fn at(ms: i64) -> Value {
-    serde_json::to_value(Timestamp(ms)).unwrap()
+fn at(ms: Timestamp) -> Value {
+    serde_json::to_value(ApiTimestamp::from(ms)).unwrap()
 }
 
 #[tokio::test]
@@ -63,13 +64,13 @@ async fn maintenance_comes_again_until_it_is_ended() {
         // Its first time is the first that is to come.
         assert_eq!((&made["starts_at"], &made["state"]), (&at(now + HOUR_MS), &json!("pending")));
         assert_eq!(made["next_starts_at"], made["starts_at"]);
-        let active = async |ms: i64| {
+        let active = async |ms: Timestamp| {
             let mut tx = app.shared.store.read().await.unwrap();
             suppressions::active(&mut tx, organisation, ms).await.unwrap()
         };
         let tenth = now + 10 * DAY_MS + HOUR_MS;
         assert_eq!(active(tenth).await[0].ends_at, tenth + HOUR_MS);
-        assert!(active(tenth - 1).await.is_empty());
+        assert!(active(tenth - TimeDelta::from_millis(1)).await.is_empty());
 
         let one = format!("{path}/{}", made["id"].as_str().unwrap());
         let mut renamed = made.clone();

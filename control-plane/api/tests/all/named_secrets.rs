@@ -1,19 +1,19 @@
 //! Named secrets: who may use them, where they go, and what a change reaches.
 
 use http::Method;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::channel_secrets::sent_config;
 use hyperverge_control_store::{Store, assignments, channels};
 use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 pub(crate) const PATH: &str = "/api/v1/secrets/shop_token";
 
 pub(crate) struct Team {
     pub(crate) app: App,
-    pub(crate) organisation: Uuid,
+    pub(crate) organisation: OrganisationId,
     pub(crate) admin: String,
     pub(crate) editor: String,
 }
@@ -38,13 +38,13 @@ impl Team {
     }
 
     /// Creates a monitor that uses the secret, and returns its id.
-    pub(crate) async fn monitor(&self, name: &str) -> Uuid {
+    pub(crate) async fn monitor(&self, name: &str) -> MonitorId {
         let made = self.app.post("/monitors", &self.editor, monitor(name, "api.test")).await;
         made.expect(201).json()["id"].as_str().and_then(|id| id.parse().ok()).expect("an id")
     }
 
     /// The revision and the token that agents get.
-    pub(crate) async fn assigned(&self, id: Uuid) -> (i64, Value) {
+    pub(crate) async fn assigned(&self, id: MonitorId) -> (i64, Value) {
         let mut tx = self.app.shared.store.read().await.expect("a transaction");
         let rows = assignments::planned(&mut tx, self.organisation, vec![id]).await.expect("rows");
         let json = rows[0].whole_spec(&self.app.shared.keys, self.organisation).expect("readable");

@@ -2,6 +2,7 @@
 
 use super::named_secrets::Team;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
@@ -148,8 +149,9 @@ async fn viewer_compares_without_learning_secrets() {
 async fn window_applies_again_whatever_the_time() {
     on_both(async |store| {
         let (team, prune) = (Team::new(store).await, json!({ "prune": true }));
-        let soon =
-            hyperverge_api_types::Timestamp(hyperverge_control_base::clock::wall_ms() + 3_600_000);
+        let soon = hyperverge_api_types::Timestamp::from(
+            hyperverge_control_base::clock::wall_ms() + TimeDelta::from_hours(1),
+        );
         let window = |name: &str, starts_at: Value, ends_at: Value, repeats: Value| {
             json!({ "kind": "maintenance-window", "name": name, "matchers": { "monitors": ["*"] },
                 "starts_at": starts_at, "ends_at": ends_at, "repeats": repeats })

@@ -5,19 +5,26 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use http::Request;
 use http::header::AUTHORIZATION;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_control_store::assignments::{self, Assignment};
 use hyperverge_control_store::regions;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
 use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::json;
-use uuid::Uuid;
 
 const PATH: &str = "/api/v1/metrics/probes";
-const HOUR_MS: i64 = 3_600_000;
+const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// Stores a result of `monitor` in `region` that started `age_ms` ago.
-async fn seen(app: &App, organisation_id: Uuid, monitor_id: Uuid, region: &str, age_ms: i64) {
+async fn seen(
+    app: &App,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    region: &str,
+    age_ms: TimeDelta,
+) {
     let agent_id = enrolled(app, organisation_id, region).await;
     let mut tx = app.shared.store.begin().await.unwrap();
     let region = regions::by_name(&mut tx, organisation_id, region).await.unwrap().unwrap();
@@ -28,8 +35,8 @@ async fn seen(app: &App, organisation_id: Uuid, monitor_id: Uuid, region: &str, 
         agent_id: agent_id.clone(),
         revision: 1,
         first_slot: 0,
-        anchor_ms: 0,
-        interval_ms: 60_000,
+        anchor_ms: Timestamp::UNIX_EPOCH,
+        interval_ms: TimeDelta::from_mins(1),
         assigned_at: now,
         ended_at: None,
         last_slot: None,
@@ -47,14 +54,14 @@ async fn seen(app: &App, organisation_id: Uuid, monitor_id: Uuid, region: &str, 
         received_at: now,
         complete_through: None,
     };
-    let started_us = (now - age_ms) * 1_000;
+    let started_us = (now - age_ms).to_micros();
     let row = NewResult {
         monitor_id,
         revision: 1,
         slot: 1,
         due_us: started_us,
         started_us,
-        ended_us: started_us + 250_000,
+        ended_us: started_us + Micros::from_millis(250),
         outcome: 3,
         status: Some(503),
         ..NewResult::default()
@@ -75,8 +82,8 @@ async fn a_region_has_series_while_its_result_is_fresh() {
     let (organisation, token) = app.organisation().await;
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
     let made = app.post("/monitors", &token, monitor).await.expect(201).json();
-    let monitor: Uuid = made["id"].as_str().unwrap().parse().unwrap();
-    seen(&app, organisation, monitor, "eu-west", 1_000).await;
+    let monitor: MonitorId = made["id"].as_str().unwrap().parse().unwrap();
+    seen(&app, organisation, monitor, "eu-west", TimeDelta::from_secs(1)).await;
     seen(&app, organisation, monitor, "us-east", HOUR_MS).await;
 
     let answer = app.get(PATH, &token).await.expect(200);

@@ -4,6 +4,7 @@ use hyperverge_test_fixtures::editor::{Editor, id, page};
 use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
+use uuid::Uuid;
 
 #[tokio::test]
 async fn references_list_everything_that_names_the_monitor() {
@@ -17,10 +18,10 @@ async fn references_list_everything_that_names_the_monitor() {
         editor.window(json!({ "labels": { "team": "shop" } })).await;
         editor.delete(&editor.silence(&["shop"]).await).await;
         let expected = json!({ "truncated": false, "items": [
-            { "kind": "status-page", "id": id(&page), "name": "store" },
-            { "kind": "maintenance-window", "id": id(&window), "name": "work" },
-            { "kind": "silence", "id": id(&silence), "name": "known" },
-            { "kind": "monitor", "id": id(&child), "name": "cart" },
+            { "kind": "status-page", "id": id::<Uuid>(&page), "name": "store" },
+            { "kind": "maintenance-window", "id": id::<Uuid>(&window), "name": "work" },
+            { "kind": "silence", "id": id::<Uuid>(&silence), "name": "known" },
+            { "kind": "monitor", "id": id::<Uuid>(&child), "name": "cart" },
         ] });
         assert_eq!(editor.get(&format!("{monitor}/references")).await, expected);
     })

@@ -1,11 +1,13 @@
 //! References follow a renamed monitor.
 
 use http::Method;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::{monitors, params};
 use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
 use hyperverge_test_fixtures::seed::opened;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 async fn named(editor: &Editor, suppression: &str) -> Value {
     editor.get(suppression).await["matchers"]["monitors"].clone()
@@ -40,7 +42,7 @@ async fn rename_changes_pages_windows_silences_and_dependents() {
         assert_eq!(editor.get(&other).await["revision"], 1);
         for path in [&page, &window, &silence, &child] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
-            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id(path))).await;
+            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id::<Uuid>(path))).await;
             assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
         }
         let shared = &editor.app.shared;
@@ -87,7 +89,7 @@ async fn rename_changes_only_the_open_incident_and_its_group() {
         let editor = Editor::new(store.clone()).await;
         let (incident, monitor) = opened(&editor.app, editor.organisation, "old").await;
         let mut tx = store.begin().await.unwrap();
-        tx.execute(GROUP, params![editor.organisation, id(&incident)]).await.unwrap();
+        tx.execute(GROUP, params![editor.organisation, id::<IncidentId>(&incident)]).await.unwrap();
         tx.commit().await.unwrap();
         let incident = format!("/api/v1/incidents/{incident}");
         let monitor = format!("/api/v1/monitors/{monitor}");

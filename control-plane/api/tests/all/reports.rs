@@ -1,5 +1,7 @@
 //! Reports and corrections.
 
+use hyperverge_control_core::ids::ProcessId;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::compaction;
 use hyperverge_control_store::Store;
 use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
@@ -9,9 +11,9 @@ use serde_json::{Value, json};
 
 /// A period of 100 hours. `cart` is down in its hours 10 and 11, and has no data in the last 20.
 /// Returns its start, and its query.
-async fn with_outage(store: Store) -> (Checked, i64, String) {
+async fn with_outage(store: Store) -> (Checked, Timestamp, String) {
     let checked = Checked::new(store).await;
-    let start = (checked.now().await / (24 * HOUR_MS) - 6) * 24 * HOUR_MS + HOUR_MS;
+    let start = checked.now().await.floor(24 * HOUR_MS) - 6 * 24 * HOUR_MS + HOUR_MS;
     let verdicts = [(-5, "up"), (10, "down"), (12, "up"), (80, "unknown")];
     checked.record(0, &verdicts.map(|(hour, verdict)| (start + hour * HOUR_MS, verdict))).await;
     checked.record(2, &[(start, "up")]).await;
@@ -87,7 +89,7 @@ async fn checks_at_the_edges_count_alike_before_and_after_packing() {
             let mut tx = checked.scene.begin().await;
             tx.execute("UPDATE series SET compacted_at = 0", Vec::new()).await.unwrap();
             tx.commit().await.unwrap();
-            compaction::round(&checked.app.shared, uuid::Uuid::nil(), &Default::default())
+            compaction::round(&checked.app.shared, ProcessId::nil(), &Default::default())
                 .await
                 .unwrap();
         }
@@ -151,7 +153,7 @@ async fn text_stays_text_and_public_report_has_no_internal_name() {
         let text = "=1+1,\"<script>";
         checked.call("PATCH monitors/cart", json!({ "title": text, "labels": { "tier": text } }), 200).await;
         checked.call("POST objectives", json!({ "name": "cart-up", "title": text, "monitors": ["cart"], "target": 99 }), 201).await;
-        let correction = json!({ "kind": "outage", "monitors": ["wiki"], "reason": text, "starts_at": start, "ends_at": start + 1 });
+        let correction = json!({ "kind": "outage", "monitors": ["wiki"], "reason": text, "starts_at": start, "ends_at": start + TimeDelta::from_millis(1) });
         checked.call("POST corrections", correction, 201).await;
         let tables = ["monitors", "labels", "regions", "objectives", "outages", "corrections"];
         let tables = tables.map(|table| (format!("csv&table={table}"), "\"'=1+1,\"\"<script>\""));

@@ -1,6 +1,8 @@
 //! What regions see, now and before.
 
 use http::Method;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::{regions, states};
 use hyperverge_test_fixtures::app::App;
@@ -8,13 +10,13 @@ use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-const DUE_US: i64 = 1_769_860_800_000_000;
+const DUE_US: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
 
 /// A monitor in two regions, with three results from each: its id.
-pub(crate) async fn watched(app: &App, organisation: Uuid, token: &str) -> String {
+pub(crate) async fn watched(app: &App, organisation: OrganisationId, token: &str) -> String {
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
     let made = app.post("/monitors", token, monitor).await.expect(201).json();
-    let monitor_id: Uuid = made["id"].as_str().unwrap().parse().unwrap();
+    let monitor_id: MonitorId = made["id"].as_str().unwrap().parse().unwrap();
     for name in ["eu-west", "us-east"] {
         let agent_id = enrolled(app, organisation, name).await;
         let mut tx = app.shared.store.begin().await.unwrap();
@@ -35,21 +37,21 @@ pub(crate) async fn watched(app: &App, organisation: Uuid, token: &str) -> Strin
     monitor_id.to_string()
 }
 
-fn result(monitor_id: Uuid, slot: i64) -> NewResult {
-    let due_us = DUE_US + slot * 60_000_000;
+fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
+    let due_us = DUE_US + slot * Micros::from_secs(60);
     NewResult {
         monitor_id,
         revision: 1,
         slot,
         due_us,
-        started_us: due_us + 1_000,
-        ended_us: due_us + 52_500,
+        started_us: due_us + Micros::from_micros(1_000),
+        ended_us: due_us + Micros::from_micros(52_500),
         outcome: 3,
         reason: Some("status".into()),
         message: Some("HTTP 503".into()),
-        resolve_us: Some(1_500),
-        connect_us: Some(10_000),
-        processing_us: Some(40_000),
+        resolve_us: Some(Micros::from_micros(1_500)),
+        connect_us: Some(Micros::from_micros(10_000)),
+        processing_us: Some(Micros::from_micros(40_000)),
         address: Some("192.0.2.7:443".into()),
         status: Some(503),
         sample: Some(b"oops \xff".to_vec()),
@@ -123,7 +125,7 @@ async fn a_region_that_nobody_watches_from_is_unknown_and_says_so() {
     assert_eq!((&row["id"], &row["name"]), (&json!(id), &json!("checkout")));
     assert_eq!(row["items"], seen["items"]);
     let mut tx = app.shared.store.read().await.unwrap();
-    let id: Uuid = id.parse().unwrap();
+    let id: MonitorId = id.parse().unwrap();
     let now = tx.now().await.unwrap();
     let stored = states::monitor_regions(&mut tx, organisation, id, now).await.unwrap().unwrap();
     assert_eq!(stored.items.len(), items.len());

@@ -1,12 +1,12 @@
 //! Secrets of monitors and channels: never shown, kept by their marker, sent nowhere new.
 
 use http::Method;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::channel_secrets::whole_config;
 use hyperverge_control_store::channels;
 use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 const PLANTED: &str = "pl4nted-s3cret";
 const MARKER: &str = "__redacted__";
@@ -26,7 +26,7 @@ fn monitor() -> Value {
 
 struct Made {
     app: App,
-    organisation: Uuid,
+    organisation: OrganisationId,
     editor: String,
     path: String,
     shown: Value,

@@ -11,6 +11,7 @@ use http::header::{CONTENT_TYPE, COOKIE, LOCATION, SET_COOKIE};
 use http::{HeaderMap, Request, StatusCode};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{OidcSettings, Secret, Settings};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::auth::oidc::daily;
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::{App, PASSWORD};
@@ -18,7 +19,6 @@ use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 const SECRET: &str = "a client secret";
 pub(crate) const ANN: &str = "ann@example.com";
@@ -42,7 +42,7 @@ pub(crate) struct Script {
 /// An installation whose provider makes the group `ops` admins, and `dev` editors.
 pub(crate) struct Company {
     pub(crate) app: App,
-    pub(crate) organisation: Uuid,
+    pub(crate) organisation: OrganisationId,
     pub(crate) owner: String,
     script: Arc<Mutex<Script>>,
 }
@@ -66,7 +66,7 @@ async fn token(
         }
         script.refresh_token = Some(format!("{sent}+"));
     }
-    let now = clock::wall_ms() / 1_000;
+    let now = clock::wall_ms().as_secs();
     let mut claims = json!({ "iss": script.issuer, "aud": "hyperverge", "iat": now, "exp": now + 60, "nonce": script.nonce });
     claims.as_object_mut().unwrap().extend(script.id_token.as_object().unwrap().clone());
     let text = [json!({ "alg": "HS256" }), claims]

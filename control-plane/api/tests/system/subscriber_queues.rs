@@ -3,6 +3,7 @@
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::notify;
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_control_store::{params, status_pages};
@@ -37,7 +38,14 @@ async fn make_page(app: &App, owner: &str, name: &str, addresses: &[String]) {
     for address in addresses {
         let (kind, address) = SubscriberKind::read(address).unwrap();
         let (id, page_id) = (clock::new_id(), page.id);
-        let new = Subscriber { organisation_id, id, page_id, kind, address, created_at: 1 };
+        let new = Subscriber {
+            organisation_id,
+            id,
+            page_id,
+            kind,
+            address,
+            created_at: Timestamp::from_millis(1),
+        };
         status_subscribers::add(&mut tx, &app.shared.keys, &new).await.unwrap();
     }
     tx.commit().await.unwrap();

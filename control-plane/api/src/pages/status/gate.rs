@@ -12,14 +12,15 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderValue, StatusCode};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::StatusPage;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::page_guard::{Refusal, is_pass, pass};
 use hyperverge_control_services::limits::STATUS_PASS;
 use maud::html;
 use serde::Deserialize;
 use std::convert::Infallible;
 use std::net::IpAddr;
-use uuid::Uuid;
 
 /// Who asks for a page.
 pub(super) struct Visitor {
@@ -43,7 +44,7 @@ impl Visitor {
     pub(super) async fn admit(
         &self,
         api: &Api,
-        id: Uuid,
+        id: StatusPageId,
         page: &StatusPage,
     ) -> Result<(), Refusal> {
         let Some(stored) = &page.password else { return Ok(()) };
@@ -56,8 +57,8 @@ impl Visitor {
     }
 }
 
-fn cookie_name(page: Uuid) -> String {
-    format!("hyperverge_page_{}", page.simple())
+fn cookie_name(page: StatusPageId) -> String {
+    format!("hyperverge_page_{}", page.as_uuid().simple())
 }
 
 /// The refusal for people. `page_path` is the relative address of the page.
@@ -131,7 +132,7 @@ pub(super) async fn enter(
     if let Err(refusal) = checked {
         return Ok(form(refusal, &name));
     }
-    let life = i64::try_from(STATUS_PASS.as_millis()).unwrap_or(0);
+    let life = TimeDelta::from_std(STATUS_PASS);
     let text = pass(&shared.keys, stored, clock::wall_ms() + life);
     let secure = if api.is_https() { "; Secure" } else { "" };
     // Without `Path`, it is for the folder of this address, which differs at a page's own host.

@@ -13,7 +13,9 @@ use axum::response::Response;
 use axum::{Router, routing::get};
 use http::StatusCode;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::throttle::Origin;
 use hyperverge_control_services::notify::{Leaving, PendingSubscription, ask};
 use hyperverge_control_store::status_pages::{self, StoredPage};
@@ -21,7 +23,6 @@ use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_logging::warn;
 use maud::{Markup, html};
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// What a visitor entered.
 #[derive(Debug, Default, Deserialize)]
@@ -42,7 +43,7 @@ async fn find(
     api: &Api,
     visitor: &Visitor,
     name: &str,
-) -> Result<Option<(Uuid, StoredPage)>, Problem> {
+) -> Result<Option<(OrganisationId, StoredPage)>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let found = status_pages::at_address(&mut tx, name).await?;
     Ok(found.filter(|(_, stored)| stored.page.admits(visitor.address)))
@@ -59,8 +60,8 @@ async fn admitted(
     Ok(admission.map(|()| stored).map_err(|refusal| gate::form(refusal, &format!("../{name}"))))
 }
 
-fn link_life_ms() -> i64 {
-    i64::try_from(STATUS_CONFIRM.as_millis()).unwrap_or(0)
+fn link_life_ms() -> TimeDelta {
+    TimeDelta::from_std(STATUS_CONFIRM)
 }
 
 fn said(title: &str, text: &str) -> Response {
@@ -144,7 +145,7 @@ async fn asked(
     api: &Api,
     visitor: &Visitor,
     (name, token): &(String, String),
-) -> Result<Option<(Uuid, StoredPage, PendingSubscription)>, Problem> {
+) -> Result<Option<(OrganisationId, StoredPage, PendingSubscription)>, Problem> {
     let Some(asked) = PendingSubscription::open(&api.shared.keys, token) else { return Ok(None) };
     let found = find(api, visitor, name).await?;
     let found = found.filter(|(_, stored)| {

@@ -6,8 +6,9 @@ mod list;
 mod revoke;
 mod versions;
 
-use crate::{Api, Timestamp};
+use crate::{Api, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::agents::{Agent, AgentState};
 use hyperverge_control_store::{StoreError, Tx, assignments, key_fingerprints};
 use utoipa_axum::router::OpenApiRouter;
@@ -43,10 +44,10 @@ async fn view(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreError> {
         host_name: agent.host_name,
         version: agent.version,
         capabilities: agent.capabilities,
-        enrolled_at: Timestamp(agent.enrolled_at),
-        last_heartbeat_at: agent.last_heartbeat_at.map(Timestamp),
-        lost_at: agent.lost_at.map(Timestamp),
-        wall_skew_ms: agent.wall_skew_ms,
-        complete_through: agent.complete_through.map(Timestamp),
+        enrolled_at: ApiTimestamp::from(agent.enrolled_at),
+        last_heartbeat_at: agent.last_heartbeat_at.map(ApiTimestamp::from),
+        lost_at: agent.lost_at.map(ApiTimestamp::from),
+        wall_skew_ms: agent.wall_skew_ms.map(TimeDelta::as_millis),
+        complete_through: agent.complete_through.map(ApiTimestamp::from),
     })
 }

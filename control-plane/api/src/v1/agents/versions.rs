@@ -7,9 +7,9 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::assignment::{Monitor, VersionInput, compare_versions};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{assignments, monitors};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Compares the versions of the agents: what each cannot run, and what only it fails. Use it after
 /// upgrading one agent, before the others follow.
@@ -35,8 +35,9 @@ pub(super) async fn versions(
         monitors: &monitors,
         results: &results,
     };
-    let names: BTreeMap<Uuid, &str> = specs.iter().map(|(id, it)| (*id, &*it.spec.name)).collect();
-    let named = |ids: &BTreeSet<Uuid>| {
+    let names: BTreeMap<MonitorId, &str> =
+        specs.iter().map(|(id, it)| (*id, &*it.spec.name)).collect();
+    let named = |ids: &BTreeSet<MonitorId>| {
         let all: BTreeSet<&str> = ids.iter().filter_map(|id| names.get(id).copied()).collect();
         let monitors = all.iter().take(VERSION_MONITORS).map(|name| (*name).to_owned()).collect();
         types::SomeMonitors { count: all.len(), monitors }

@@ -9,6 +9,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::api_tokens::{self, ApiToken};
 
@@ -39,7 +40,7 @@ pub(super) async fn create(
     let (tx, now) = (&mut create.tx, create.now);
     let grantor = Grantor::lock(tx, &caller).await?;
     grantor.require_at_most(role)?;
-    if expires_at.is_some_and(|at| at.0 <= now) {
+    if expires_at.is_some_and(|at| Timestamp::from(at) <= now) {
         return Err(Problem::field("expires_at", "must be in the future"));
     }
     if api_tokens::all(tx, caller.organisation).await?.len() >= API_TOKENS {
@@ -56,11 +57,16 @@ pub(super) async fn create(
         person_id: grantor.person,
         person_role: None,
         created_at: now,
-        expires_at: expires_at.map(|at| at.0),
+        expires_at: expires_at.map(Timestamp::from),
         used_at: None,
     };
     api_tokens::insert(tx, caller.organisation, &token, hash).await?;
-    let made =
-        types::CreatedApiToken { id: token.id, name, role: role.into(), token: text, expires_at };
+    let made = types::CreatedApiToken {
+        id: token.id.as_uuid(),
+        name,
+        role: role.into(),
+        token: text,
+        expires_at,
+    };
     create.finish(&api, &made).await
 }

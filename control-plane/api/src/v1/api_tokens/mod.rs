@@ -5,17 +5,17 @@ mod take_over;
 
 use crate::caller::Admin;
 use crate::input::Id;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
 use hyperverge_control_store::api_tokens::{self, ApiToken};
 use hyperverge_control_store::{Tx, audit, users};
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -39,21 +39,21 @@ async fn list(
 /// Adds the names of people to tokens.
 pub(super) async fn views(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     tokens: Vec<ApiToken>,
 ) -> Result<Vec<types::ApiToken>, Problem> {
     let ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
-    let names: BTreeMap<Uuid, String> =
+    let names: BTreeMap<UserId, String> =
         users::emails(tx, organisation, ids).await?.into_iter().collect();
     let view = |token: ApiToken| types::ApiToken {
-        id: token.id,
+        id: token.id.as_uuid(),
         role: token.present_role().unwrap_or(token.role).into(),
-        created_at: Timestamp(token.created_at),
+        created_at: ApiTimestamp::from(token.created_at),
         created_by: names.get(&token.created_by).cloned(),
         person: names.get(&token.person_id).cloned(),
         paused: token.person_role.is_none(),
-        expires_at: token.expires_at.map(Timestamp),
-        used_at: token.used_at.map(Timestamp),
+        expires_at: token.expires_at.map(ApiTimestamp::from),
+        used_at: token.used_at.map(ApiTimestamp::from),
         name: token.name,
         prefix: token.prefix,
     };
@@ -66,7 +66,7 @@ pub(super) async fn views(
 async fn revoke(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<ApiTokenId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;

@@ -7,6 +7,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::audit::{Diff, Field};
+use hyperverge_control_core::ids::ApiTokenId;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{api_tokens, users};
 
@@ -17,7 +18,7 @@ use hyperverge_control_store::{api_tokens, users};
 pub(super) async fn take_over(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<ApiTokenId>,
 ) -> Result<StatusCode, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;

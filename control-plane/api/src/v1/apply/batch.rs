@@ -9,17 +9,17 @@ use super::{Kind, Put, unchanged};
 use crate::Problem;
 use crate::limits::BULK_BATCH_BYTES;
 use crate::v1::monitors::{Monitors, NewMonitors};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::sources::{self, Owner};
 use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::names::to_slug;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 pub(super) struct Batch<'a> {
     work: Work<'a>,
     /// By name: the id and revision of a monitor that came from the same files, or `None` if the name is free.
-    known: BTreeMap<String, Option<(Uuid, i64)>>,
+    known: BTreeMap<String, Option<(MonitorId, i64)>>,
     new: NewMonitors,
     /// The size of the new monitors in the request.
     bytes: usize,
@@ -75,7 +75,12 @@ impl<'a> Batch<'a> {
                 return self.new.add(tx, api, caller, draft).await;
             }
             Some(Some(stored @ (id, _))) if unchanged.get(&index) == Some(&stored) => {
-                return Ok(Put { id: Some(id), name, is_new: false, changes: Changes::new() });
+                return Ok(Put {
+                    id: Some(id.as_uuid()),
+                    name,
+                    is_new: false,
+                    changes: Changes::new(),
+                });
             }
             _ => {}
         }

@@ -16,6 +16,7 @@ use crate::v1::secrets::Secrets;
 use crate::v1::status_pages::StatusPages;
 use hyperverge_api_types::{Objective, ReportSchedule};
 use hyperverge_control_base::settings::LimitsSettings;
+use hyperverge_control_core::ids::{Id, OrganisationId, SuppressionId};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::names::{self, Names};
 use hyperverge_control_store::{Tx, suppressions};
@@ -90,14 +91,16 @@ impl Kind {
     pub(super) async fn find(
         self,
         tx: &mut Tx,
-        organisation: Uuid,
+        organisation: OrganisationId,
         name: &str,
     ) -> Result<Option<Uuid>, Problem> {
         let id = self.names().id(tx, organisation, name).await?;
         if self != Self::MaintenanceWindow {
             return Ok(id);
         }
-        let window = suppressions::MAINTENANCE_WINDOWS.lock_some(tx, organisation, id).await?;
+        let window = suppressions::MAINTENANCE_WINDOWS
+            .lock_some(tx, organisation, id.map(SuppressionId::from_uuid))
+            .await?;
         let now = tx.now().await?;
         Ok(id.filter(|_| window.is_some_and(|window| window.over_at() > now)))
     }
@@ -111,18 +114,30 @@ impl Kind {
     ) -> Result<Put, Problem> {
         let Work { api, caller, values, .. } = work;
         match self {
-            Self::Secret => Secrets::put(tx, api, caller, body, (present, values)).await,
-            Self::Channel => Channels::put(tx, api, caller, body, present).await,
-            Self::Monitor => Monitors::put(tx, api, caller, body, present).await,
-            Self::Route => Routes::put(tx, api, caller, body, present).await,
+            Self::Secret => {
+                Secrets::put(tx, api, caller, body, (present.map(Id::from_uuid), values)).await
+            }
+            Self::Channel => Channels::put(tx, api, caller, body, present.map(Id::from_uuid)).await,
+            Self::Monitor => Monitors::put(tx, api, caller, body, present.map(Id::from_uuid)).await,
+            Self::Route => Routes::put(tx, api, caller, body, present.map(Id::from_uuid)).await,
             Self::MaintenanceWindow => {
-                MaintenanceWindows::put(tx, api, caller, body, present).await
+                MaintenanceWindows::put(tx, api, caller, body, present.map(Id::from_uuid)).await
             }
-            Self::Objective => definitions::put::<_, Objective>((tx, caller), body, present).await,
+            Self::Objective => {
+                definitions::put::<_, Objective>((tx, caller), body, present.map(Id::from_uuid))
+                    .await
+            }
             Self::ReportSchedule => {
-                definitions::put::<_, ReportSchedule>((tx, caller), body, present).await
+                definitions::put::<_, ReportSchedule>(
+                    (tx, caller),
+                    body,
+                    present.map(Id::from_uuid),
+                )
+                .await
             }
-            Self::StatusPage => StatusPages::put(tx, api, caller, body, present).await,
+            Self::StatusPage => {
+                StatusPages::put(tx, api, caller, body, present.map(Id::from_uuid)).await
+            }
         }
     }
 
@@ -133,14 +148,18 @@ impl Kind {
         id: Uuid,
     ) -> Result<Option<String>, Problem> {
         match self {
-            Self::Secret => Secrets::end(tx, caller, id).await,
-            Self::Channel => Channels::end(tx, caller, id).await,
-            Self::Monitor => Monitors::end(tx, caller, id).await,
-            Self::Route => Routes::end(tx, caller, id).await,
-            Self::MaintenanceWindow => MaintenanceWindows::end(tx, caller, id).await,
-            Self::Objective => definitions::end::<_, Objective>(tx, caller, id).await,
-            Self::ReportSchedule => definitions::end::<_, ReportSchedule>(tx, caller, id).await,
-            Self::StatusPage => StatusPages::end(tx, caller, id).await,
+            Self::Secret => Secrets::end(tx, caller, Id::from_uuid(id)).await,
+            Self::Channel => Channels::end(tx, caller, Id::from_uuid(id)).await,
+            Self::Monitor => Monitors::end(tx, caller, Id::from_uuid(id)).await,
+            Self::Route => Routes::end(tx, caller, Id::from_uuid(id)).await,
+            Self::MaintenanceWindow => MaintenanceWindows::end(tx, caller, Id::from_uuid(id)).await,
+            Self::Objective => {
+                definitions::end::<_, Objective>(tx, caller, Id::from_uuid(id)).await
+            }
+            Self::ReportSchedule => {
+                definitions::end::<_, ReportSchedule>(tx, caller, Id::from_uuid(id)).await
+            }
+            Self::StatusPage => StatusPages::end(tx, caller, Id::from_uuid(id)).await,
         }
     }
 }

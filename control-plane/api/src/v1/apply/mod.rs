@@ -49,17 +49,19 @@ pub(crate) struct Put {
 
 /// A kind of resource that can be applied by name.
 pub(super) trait Applied {
+    type Id;
+
     /// Creates the resource, or changes the `present` one.
     async fn put(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<Uuid>,
+        present: Option<Self::Id>,
     ) -> Result<Put, Problem>;
 
     /// Deletes a resource. Returns its name, or `None` if it does not exist.
-    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem>;
+    async fn end(tx: &mut Tx, caller: Caller, id: Self::Id) -> Result<Option<String>, Problem>;
 }
 
 /// Creates and changes resources as files describe them. Makes all changes or none.

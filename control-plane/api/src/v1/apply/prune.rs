@@ -6,6 +6,7 @@ use super::{ApplyOptions, Kind};
 use crate::Problem;
 use crate::v1::monitors::{self, Pruned, Referrers};
 use hyperverge_api_types::MonitorReference;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::{Tx, sources};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -43,6 +44,7 @@ pub(super) async fn prune(
                 .into_iter()
                 .map(|(_, id, paths)| (id, paths))
                 .chain([(id, paths)])
+                .map(|(id, paths)| (MonitorId::from_uuid(id), paths))
                 .collect();
             prune_monitors(tx, caller, wanted, all, answer).await?;
             waited = 0;
@@ -75,7 +77,7 @@ async fn prune_monitors(
     tx: &mut Tx,
     caller: Caller,
     wanted: &ApplyOptions,
-    paths: BTreeMap<Uuid, Vec<String>>,
+    paths: BTreeMap<MonitorId, Vec<String>>,
     answer: &mut Answer,
 ) -> Result<(), Problem> {
     let (kind, ids) = (Kind::Monitor, Vec::from_iter(paths.keys().copied()));

@@ -7,14 +7,14 @@ use super::request::Resource;
 use crate::limits::BULK_BATCH;
 use crate::v1::monitors::Monitors;
 use crate::{Api, Problem};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_protocol::names::{is_slug, to_slug};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// By the position of a resource: the id and the revision of the monitor that equals it.
-pub(super) type UnchangedMonitors = BTreeMap<usize, (Uuid, i64)>;
+pub(super) type UnchangedMonitors = BTreeMap<usize, (MonitorId, i64)>;
 
 pub(super) async fn find(
     api: &Api,

@@ -11,6 +11,7 @@ use crate::Problem;
 use crate::limits::BULK_BATCH;
 use crate::v1::monitors::unknown_parent;
 use crate::v1::secrets::pass_on;
+use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_store::Tx;
 use hyperverge_protocol::limits::PARENTS;
 use hyperverge_protocol::problem::FieldProblem;
@@ -65,7 +66,9 @@ pub(super) async fn all(
     }
     // At the end, so that a secret and its monitors can move to another host together.
     for (index, id, changes) in secrets {
-        if let Err(problem) = pass_on(tx, work.api, (work.caller.organisation, id), &changes).await
+        if let Err(problem) =
+            pass_on(tx, work.api, (work.caller.organisation, SecretId::from_uuid(id)), &changes)
+                .await
         {
             answer.refuse(index, &resources[index], problem.into_errors()?)?;
         }

@@ -25,6 +25,8 @@ use axum::response::{IntoResponse, Response};
 use http::HeaderMap;
 use http::header::USER_AGENT;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::SessionId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::password::PasswordError;
 use hyperverge_control_services::auth::{access, opaque};
 use hyperverge_control_store::Tx;
@@ -32,7 +34,6 @@ use hyperverge_control_store::login_sessions::{self, LoginSession};
 use hyperverge_control_store::users::User;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 const PASSWORDS_OFF: &str = "passwords are turned off; sign in through the sign-in provider";
 
@@ -74,12 +75,12 @@ async fn issue(
     tx: &mut Tx,
     api: &Api,
     user: &User,
-    family: Uuid,
+    family: SessionId,
     client: Option<String>,
 ) -> Result<types::TokenPair, Problem> {
     let (text, hash) = opaque::REFRESH.mint(&mut hyperverge_control_base::clock::rng());
     let now = tx.now().await?;
-    let lifetime_ms = i64::try_from(limits::REFRESH_LIFETIME.as_millis()).unwrap_or(i64::MAX);
+    let lifetime_ms = TimeDelta::from_std(limits::REFRESH_LIFETIME);
     let session = LoginSession {
         organisation: user.organisation,
         id: hyperverge_control_base::clock::new_id(),

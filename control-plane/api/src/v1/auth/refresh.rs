@@ -7,13 +7,14 @@ use axum::extract::State;
 use axum::response::Response;
 use http::HeaderMap;
 use hyperverge_api_types as types;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::{methods, opaque};
 use hyperverge_control_store::login_sessions::{self, Use};
 use hyperverge_control_store::users;
 use hyperverge_logging::warn;
 
 /// Two tabs of a browser share one cookie, so both may use it within this time, in milliseconds.
-const SAME_MOMENT_MS: i64 = 30_000;
+const SAME_MOMENT_MS: TimeDelta = TimeDelta::from_secs(30);
 
 /// Exchanges a refresh token for new tokens. A refresh token works once. A second use ends the
 /// session, because the token may be stolen.

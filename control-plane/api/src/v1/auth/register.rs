@@ -3,7 +3,7 @@
 use super::setup;
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use http::{HeaderMap, StatusCode};
@@ -24,7 +24,7 @@ pub(super) struct Registered {
     email: String,
     role: Role,
     organisation_id: Uuid,
-    created_at: Timestamp,
+    created_at: ApiTimestamp,
 }
 
 /// Registers the owner of a new installation. After that, registration is closed.
@@ -51,11 +51,11 @@ pub(super) async fn register(
     setup::keep_address(&api, &headers);
     info!(user = %owner.id, "the first owner registered");
     let registered = Registered {
-        id: owner.id,
+        id: owner.id.as_uuid(),
         email: origin.account,
         role: owner.role,
-        organisation_id: owner.organisation,
-        created_at: Timestamp(owner.created_at),
+        organisation_id: owner.organisation.as_uuid(),
+        created_at: ApiTimestamp::from(owner.created_at),
     };
     Ok((StatusCode::CREATED, Json(registered)))
 }

@@ -10,6 +10,8 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::backtest::Question;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::backtest::{BacktestError, backtest};
 use hyperverge_control_store::{Tx, history, monitors};
 use hyperverge_protocol::json::{Draft, joined};
@@ -17,9 +19,8 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::names::to_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
-use uuid::Uuid;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// Runs stored results through a proposed policy, and compares its notifications with those that
 /// were sent. Changes and sends nothing.
@@ -34,8 +35,8 @@ pub(super) async fn create(
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let until = wanted.to.map_or(now, |time| time.0);
-    let from = wanted.from.map_or(until.saturating_sub(DAY_MS), |time| time.0);
+    let until = wanted.to.map_or(now, Timestamp::from);
+    let from = wanted.from.map_or(until.saturating_sub(DAY_MS), Timestamp::from);
     let mut broken = Vec::from_iter(span_problem(from, until, now));
     let Some((monitor_id, present)) = find(&mut tx, organisation, &wanted.monitor, now).await?
     else {
@@ -54,7 +55,7 @@ pub(super) async fn create(
     }
     let proposed = proposed.value;
     let group_wait = api.shared.settings().correlator.group_wait.as_millis();
-    let group_wait_ms = i64::try_from(group_wait).unwrap_or(i64::MAX);
+    let group_wait_ms = TimeDelta::from_millis(i64::try_from(group_wait).unwrap_or(i64::MAX));
     let question = Question { proposed, present, from, until, group_wait_ms };
     let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
         return Err(Problem::unavailable("too many backtests are running; try again"));
@@ -71,13 +72,13 @@ pub(super) async fn create(
     Ok(Json(view(monitor_id, &question, report)))
 }
 
-fn span_problem(from: i64, until: i64, now: i64) -> Option<FieldProblem> {
-    let longest = i64::try_from(limits::BACKTEST_RANGE.as_millis()).unwrap_or(i64::MAX);
+fn span_problem(from: Timestamp, until: Timestamp, now: Timestamp) -> Option<FieldProblem> {
+    let longest = TimeDelta::from_std(limits::BACKTEST_RANGE);
     let (field, rule) = if until > now {
         ("to", "must not be in the future")
     } else if from >= until {
         ("from", "must be before to")
-    } else if until.saturating_sub(from) > longest {
+    } else if until.saturating_since(from) > longest {
         ("from", "must be at most 31 days before to")
     } else {
         return None;
@@ -88,10 +89,10 @@ fn span_problem(from: i64, until: i64, now: i64) -> Option<FieldProblem> {
 /// Finds the monitor. A deleted one is as it was before it was deleted.
 async fn find(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     monitor: &str,
-    now: i64,
-) -> Result<Option<(Uuid, MonitorSpec)>, Problem> {
+    now: Timestamp,
+) -> Result<Option<(MonitorId, MonitorSpec)>, Problem> {
     let (id, found) = match monitor.parse() {
         Ok(id) => (id, monitors::get(tx, organisation, id).await?),
         Err(_) => {
@@ -136,7 +137,7 @@ fn propose(
 /// stored.
 async fn unknown_regions(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     proposed: &MonitorSpec,
 ) -> Result<Vec<FieldProblem>, Problem> {
     let places = history::places(tx, organisation).await?;

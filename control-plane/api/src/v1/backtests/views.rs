@@ -1,19 +1,20 @@
 //! The answer of a backtest.
 
-use crate::Timestamp;
+use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types as types;
 use hyperverge_control_core::backtest::{
     Compared, Difference, Outage, Page, Question, Report, count,
 };
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
-pub(super) fn view(id: Uuid, question: &Question, report: Report) -> types::Backtest {
+pub(super) fn view(id: MonitorId, question: &Question, report: Report) -> types::Backtest {
     let Report { summary, proposed, present, sent, read, unknown, .. } = report;
     types::Backtest {
-        monitor: types::BacktestMonitor { id, name: question.present.name.clone() },
-        from: Timestamp(question.from),
-        to: Timestamp(question.until),
+        monitor: types::BacktestMonitor { id: id.as_uuid(), name: question.present.name.clone() },
+        from: ApiTimestamp::from(question.from),
+        to: ApiTimestamp::from(question.until),
         summary,
         proposed: line(&question.proposed, proposed),
         present: line(&question.present, present),
@@ -58,9 +59,9 @@ fn comparison(items: Vec<Compared>) -> types::BacktestComparison {
 
 fn outage(outage: Outage) -> types::Outage {
     types::Outage {
-        opened_at: Timestamp(outage.opened_at),
-        resolved_at: outage.resolved_at.map(Timestamp),
-        first_failed_at: Timestamp(outage.first_failed_at),
+        opened_at: ApiTimestamp::from(outage.opened_at),
+        resolved_at: outage.resolved_at.map(ApiTimestamp::from),
+        first_failed_at: ApiTimestamp::from(outage.first_failed_at),
         verdict: outage.verdict.into(),
         scope: outage.scope.into(),
         cause: outage.cause,
@@ -73,7 +74,7 @@ fn outage(outage: Outage) -> types::Outage {
 
 fn notification(page: Page) -> types::OutageNotification {
     types::OutageNotification {
-        at: Timestamp(page.at),
+        at: ApiTimestamp::from(page.at),
         kind: page.kind.as_str().to_owned(),
         opening_included: page.opening_included,
         scope: page.scope.into(),
@@ -86,9 +87,9 @@ fn difference(line: Compared) -> types::BacktestDifference {
         difference: line.difference.into(),
         proposed: line.proposed,
         other: line.other,
-        first_failed_at: Timestamp(line.first_failed_at),
-        proposed_delay_ms: line.proposed_delay_ms,
-        other_delay_ms: line.other_delay_ms,
+        first_failed_at: ApiTimestamp::from(line.first_failed_at),
+        proposed_delay_ms: line.proposed_delay_ms.map(TimeDelta::as_millis),
+        other_delay_ms: line.other_delay_ms.map(TimeDelta::as_millis),
         why: line.why,
     }
 }

@@ -4,9 +4,10 @@ use crate::caller::Viewer;
 use crate::input::Params;
 use crate::limits::BOARD_CHECKS;
 use crate::v1::history::monitor_ids;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::latency::duration_us;
 use hyperverge_control_store::{history, results, series};
 use hyperverge_protocol::outcome::Outcome;
@@ -43,7 +44,7 @@ struct MonitorChecks {
 #[derive(Serialize, utoipa::ToSchema)]
 struct BoardCheck {
     region: String,
-    due_at: Timestamp,
+    due_at: ApiTimestamp,
     outcome: Outcome,
     /// The duration in milliseconds.
     duration: f64,
@@ -59,19 +60,21 @@ pub(super) async fn checks(
 ) -> Result<Json<BoardChecks>, Problem> {
     let ids = monitor_ids(&query.monitor)?;
     let mut tx = api.shared.store.read().await?;
-    let mut found: BTreeMap<Uuid, Vec<BoardCheck>> = BTreeMap::new();
+    let mut found: BTreeMap<MonitorId, Vec<BoardCheck>> = BTreeMap::new();
     for series in series::of_monitors(&mut tx, caller.organisation, ids).await? {
         let latest = results::latest(&mut tx, &series, BOARD_CHECKS).await?;
         let checks = found.entry(series.monitor_id).or_default();
         checks.extend(latest.iter().map(|check| BoardCheck {
             region: series.region.clone(),
-            due_at: Timestamp(check.row.due_us / 1_000),
+            due_at: ApiTimestamp::from(check.row.due_us.to_millis()),
             outcome: history::outcome(check.row.outcome),
-            duration: duration_us(&check.row) as f64 / 1e3,
+            duration: duration_us(&check.row).as_micros() as f64 / 1e3,
         }));
         checks.sort_by_key(|check| Reverse(check.due_at.0));
         checks.truncate(BOARD_CHECKS);
     }
-    let items = found.into_iter().map(|(monitor, checks)| MonitorChecks { monitor, checks });
+    let items = found
+        .into_iter()
+        .map(|(monitor, checks)| MonitorChecks { monitor: monitor.as_uuid(), checks });
     Ok(Json(BoardChecks { items: items.collect() }))
 }

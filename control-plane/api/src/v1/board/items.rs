@@ -1,27 +1,31 @@
 //! Reads monitors as the board shows them.
 
-use crate::Timestamp;
+use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::suppression::Suppression;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::limits::BEHIND_AFTER_MS;
 use hyperverge_control_store::states::{self, MonitorRegions, RegionItem};
 use hyperverge_control_store::{StoreError, Tx, groups, regions, suppressions};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// What all monitors of a board share.
 pub(super) struct Surroundings {
-    organisation: Uuid,
-    pub(super) now: i64,
+    organisation: OrganisationId,
+    pub(super) now: Timestamp,
     pub(super) regions: Vec<String>,
     pub(super) behind_seconds: Option<i64>,
     suppressions: Vec<Suppression>,
     /// Until when the silence of their group covers these monitors.
-    silenced_members: BTreeMap<Uuid, i64>,
+    silenced_members: BTreeMap<MonitorId, Timestamp>,
 }
 
 impl Surroundings {
-    pub(super) async fn read(tx: &mut Tx, organisation: Uuid) -> Result<Self, StoreError> {
+    pub(super) async fn read(
+        tx: &mut Tx,
+        organisation: OrganisationId,
+    ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
         let lag = states::lag(tx, Some(organisation), now).await?;
         let suppressions = suppressions::active(tx, organisation, now).await?;
@@ -34,7 +38,7 @@ impl Surroundings {
             organisation,
             now,
             regions: regions::names(tx, organisation).await?,
-            behind_seconds: (lag > BEHIND_AFTER_MS).then_some(lag / 1_000),
+            behind_seconds: (lag > BEHIND_AFTER_MS).then_some(lag.as_secs()),
             suppressions,
             silenced_members,
         })
@@ -44,19 +48,19 @@ impl Surroundings {
     pub(super) async fn items(
         &self,
         tx: &mut Tx,
-        ids: &[Uuid],
+        ids: &[MonitorId],
     ) -> Result<Vec<types::BoardItem>, StoreError> {
         let seen = states::overview(tx, self.organisation, ids, self.now).await?;
         Ok(seen.into_iter().map(|seen| item(seen, &self.regions)).collect())
     }
 
-    pub(super) fn held_until(&self, item: &types::BoardItem) -> Option<Timestamp> {
+    pub(super) fn held_until(&self, item: &types::BoardItem) -> Option<ApiTimestamp> {
         let held = self
             .suppressions
             .iter()
             .filter(|it| it.matchers.take_monitor(&item.name, &item.labels));
-        let with_group = self.silenced_members.get(&item.id).copied();
-        held.map(|it| it.ends_at).chain(with_group).max().map(Timestamp)
+        let with_group = self.silenced_members.get(&MonitorId::from_uuid(item.id)).copied();
+        held.map(|it| it.ends_at).chain(with_group).max().map(ApiTimestamp::from)
     }
 }
 
@@ -69,7 +73,7 @@ fn item(seen: MonitorRegions, regions: &[String]) -> types::BoardItem {
     }
     let spec = std::sync::Arc::unwrap_or_clone(seen.spec);
     types::BoardItem {
-        id: seen.monitor_id,
+        id: seen.monitor_id.as_uuid(),
         name: spec.name,
         title: spec.title,
         kind: spec.kind.into(),
@@ -78,7 +82,7 @@ fn item(seen: MonitorRegions, regions: &[String]) -> types::BoardItem {
         enabled: spec.enabled,
         verdict: seen.verdict.into(),
         scope: seen.scope.map(Into::into),
-        since: Timestamp(seen.since),
+        since: ApiTimestamp::from(seen.since),
         held_until: None,
         seats,
     }

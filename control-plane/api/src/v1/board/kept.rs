@@ -9,24 +9,25 @@ use crate::Problem;
 use crate::limits::{BOARD_FRESH, BOARD_MONITORS, BOARD_OLDEST, BOARD_REMEMBERED_MS};
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::RegionState;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use uuid::Uuid;
 
 #[derive(Debug, Default)]
 pub(super) struct Board {
     /// When the board was last read, and how long that took.
     pub(super) read_at: Option<(Instant, Duration)>,
     /// The database's times of the last and of the first reading.
-    now: i64,
-    first: i64,
+    now: Timestamp,
+    first: Timestamp,
     regions: Vec<String>,
     counts: types::BoardCounts,
     behind_seconds: Option<i64>,
     /// Each monitor, with the time at which its last change was noticed.
-    items: BTreeMap<Uuid, (i64, Arc<types::BoardItem>)>,
-    gone: Vec<(i64, Uuid)>,
+    items: BTreeMap<MonitorId, (Timestamp, Arc<types::BoardItem>)>,
+    gone: Vec<(Timestamp, MonitorId)>,
 }
 
 impl Board {
@@ -56,8 +57,13 @@ impl Board {
             let repeats = self.items.len() > BOARD_MONITORS
                 && item.enabled
                 && regions.any(|region| region.state.known() != Some(RegionState::Up));
-            if repeats || self.items.get(&item.id).is_none_or(|(_, known)| **known != item) {
-                self.items.insert(item.id, (now, Arc::new(item)));
+            if repeats
+                || self
+                    .items
+                    .get(&MonitorId::from_uuid(item.id))
+                    .is_none_or(|(_, known)| **known != item)
+            {
+                self.items.insert(MonitorId::from_uuid(item.id), (now, Arc::new(item)));
             }
         }
         let forgotten = now - BOARD_REMEMBERED_MS;
@@ -74,26 +80,27 @@ impl Board {
             }
         }
         // Monitors that were deleted before the first reading are not known.
-        self.first = if self.first == 0 { now } else { self.first.max(forgotten) };
+        self.first =
+            if self.first == Timestamp::UNIX_EPOCH { now } else { self.first.max(forgotten) };
         (self.regions, self.behind_seconds, self.now) =
             (around.regions, around.behind_seconds, now);
     }
 
-    pub(super) fn answer(&self, since: Option<i64>) -> Result<types::Board<Shown>, Problem> {
+    pub(super) fn answer(&self, since: Option<Timestamp>) -> Result<types::Board<Shown>, Problem> {
         // `since` may come from another process, and be slightly newer than this cache.
         let known = self.first..self.now.saturating_add(BOARD_REMEMBERED_MS);
         if since.is_some_and(|since| !known.contains(&since)) {
             return Err(Problem::gone("`since` is too old; leave it out"));
         }
-        let since = since.unwrap_or(i64::MIN);
+        let since = since.unwrap_or(Timestamp::MIN);
         let changed = self.items.values().filter(|(at, _)| *at > since);
-        let gone = self.gone.iter().filter(|(at, _)| *at > since && since > i64::MIN);
+        let gone = self.gone.iter().filter(|(at, _)| *at > since && since > Timestamp::MIN);
         Ok(types::Board {
             regions: self.regions.clone(),
             counts: self.counts.clone(),
             behind_seconds: self.behind_seconds,
-            next: self.now,
-            gone: gone.map(|(_, id)| *id).collect(),
+            next: self.now.as_millis(),
+            gone: gone.map(|(_, id)| id.as_uuid()).collect(),
             items: changed.map(|(_, item)| Shown(item.clone())).collect(),
         })
     }

@@ -17,6 +17,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::time::Timestamp;
 use serde::{Deserialize, Serialize, Serializer};
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
@@ -57,5 +58,5 @@ async fn board(
     Params(query): Params<BoardQuery>,
 ) -> Result<Json<types::Board<Shown>>, Problem> {
     let board = api.boards.of(&api.shared.store, caller.organisation).await?;
-    board.answer(query.since).map(Json)
+    board.answer(query.since.map(Timestamp::from_millis)).map(Json)
 }

@@ -8,8 +8,8 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::states::{Position, Rank, Ranking};
-use uuid::Uuid;
 
 fn counts(ranks: Vec<(Rank, i64)>) -> types::BoardCounts {
     let mut counts = types::BoardCounts::default();
@@ -48,9 +48,9 @@ pub(super) async fn page(
     let counts = counts(ranking.counts(&mut tx).await?);
     let positions = ranking.page(&mut tx, after, rows).await?;
     let page = Paged::new(positions, &query, |(state, time, id)| format!("{state} {time} {id}"))?;
-    let ids: Vec<Uuid> = page.0.items.iter().map(|(.., id)| *id).collect();
+    let ids: Vec<MonitorId> = page.0.items.iter().map(|(.., id)| *id).collect();
     let mut items = around.items(&mut tx, &ids).await?;
-    items.sort_by_cached_key(|item| ids.iter().position(|id| *id == item.id));
+    items.sort_by_cached_key(|item| ids.iter().position(|id| *id == MonitorId::from_uuid(item.id)));
     items.iter_mut().for_each(|item| item.held_until = around.held_until(item));
     let (regions, behind_seconds) = (around.regions, around.behind_seconds);
     Ok(page.respond(|types::Page { next_cursor, .. }| types::BoardPage {

@@ -5,25 +5,26 @@ use super::items::Surroundings;
 use crate::limits::{BOARD_CYCLE, BOARD_FULL_SPEED, BOARD_MONITORS, BOARD_READERS};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::states::{self, Stamp};
 use hyperverge_control_store::{Store, StoreError};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// What one reading changes on a board.
 pub(super) struct Reading {
     pub(super) around: Surroundings,
     pub(super) items: Vec<types::BoardItem>,
-    pub(super) gone: Vec<Uuid>,
+    pub(super) gone: Vec<MonitorId>,
 }
 
 /// What was read last.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
-    at: i64,
+    at: Timestamp,
     regions: Vec<String>,
-    stamps: BTreeMap<Uuid, Stamp>,
+    stamps: BTreeMap<MonitorId, Stamp>,
     /// The position of the next unchanged monitor to read.
     next: usize,
 }
@@ -32,13 +33,13 @@ impl Reader {
     pub(super) async fn read(
         &mut self,
         store: &Store,
-        organisation: Uuid,
+        organisation: OrganisationId,
     ) -> Result<Reading, StoreError> {
         let mut tx = store.read().await?;
         let around = Surroundings::read(&mut tx, organisation).await?;
         let (now, regions) = (around.now, around.regions.clone());
         let stamps = states::stamps(&mut tx, organisation).await?;
-        let (count, age) = (stamps.len().max(1), Duration::from_millis(now.abs_diff(self.at)));
+        let (count, age) = (stamps.len().max(1), now.abs_diff(self.at).to_std());
         let leaves_time = count > BOARD_FULL_SPEED && states::is_catching_up(&mut tx, now).await?;
         let turn = match (regions == self.regions, leaves_time) {
             (false, _) => count,
@@ -49,7 +50,7 @@ impl Reader {
         let due = stamps.iter().enumerate();
         let due = due
             .filter(|(place, (id, stamp))| is_next(*place) || self.stamps.get(id) != Some(stamp));
-        let due: Vec<Uuid> = due.map(|(_, (id, _))| *id).collect();
+        let due: Vec<MonitorId> = due.map(|(_, (id, _))| *id).collect();
         drop(tx);
         // A monitor that changes meanwhile gets another stamp, so the next reading has it again.
         let page = |ids| items(store, &around, ids);
@@ -75,7 +76,7 @@ fn unchanged_to_read(count: usize, age: Duration) -> usize {
 async fn items(
     store: &Store,
     around: &Surroundings,
-    ids: &[Uuid],
+    ids: &[MonitorId],
 ) -> Result<Vec<types::BoardItem>, StoreError> {
     around.items(&mut store.read().await?, ids).await
 }

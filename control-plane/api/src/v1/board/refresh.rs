@@ -3,15 +3,15 @@
 use super::kept::Board;
 use super::read::Reader;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::{Store, StoreError};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{Mutex, OwnedMutexGuard};
-use uuid::Uuid;
 
 /// The boards of this process, by organisation.
 #[derive(Debug, Default)]
-pub(crate) struct Boards(Mutex<BTreeMap<Uuid, SharedBoard>>);
+pub(crate) struct Boards(Mutex<BTreeMap<OrganisationId, SharedBoard>>);
 
 #[derive(Debug, Default, Clone)]
 struct SharedBoard {
@@ -24,7 +24,7 @@ impl Boards {
     pub(super) async fn of(
         &self,
         store: &Store,
-        organisation: Uuid,
+        organisation: OrganisationId,
     ) -> Result<OwnedMutexGuard<Board>, StoreError> {
         let shared = self.0.lock().await.entry(organisation).or_default().clone();
         let board = shared.board.clone().lock_owned().await;
@@ -43,7 +43,7 @@ impl Boards {
 }
 
 impl SharedBoard {
-    async fn refresh(self, store: Store, organisation: Uuid) -> Result<(), StoreError> {
+    async fn refresh(self, store: Store, organisation: OrganisationId) -> Result<(), StoreError> {
         // Without a limit, tasks would queue up while the database does not answer.
         let reader = tokio::time::timeout(crate::limits::BOARD_QUEUE, self.reader.lock()).await;
         let mut reader = reader.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))?;

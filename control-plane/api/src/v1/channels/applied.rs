@@ -7,22 +7,24 @@ use crate::input::JsonBody;
 use crate::v1::apply::{Applied, Put};
 use crate::{Api, Problem, returned};
 use hyperverge_control_core::audit::Diff;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{Tx, channels};
 use hyperverge_protocol::names::to_slug;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 pub(in crate::v1) struct Channels;
 
 impl Applied for Channels {
+    type Id = ChannelId;
+
     async fn put(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<Uuid>,
+        present: Option<ChannelId>,
     ) -> Result<Put, Problem> {
         let organisation = caller.organisation;
         let mut wanted: Value = body.read()?;
@@ -56,10 +58,10 @@ impl Applied for Channels {
         let present = super::references::lock(tx, organisation, id, Some(&name)).await?;
         let (_, change) = JsonBody(wanted.to_string().into()).returned(&returned::CHANNEL, id)?;
         let (_, changes) = revise(tx, api, &caller, present, change).await?;
-        Ok(Put { id: Some(id), name, is_new: false, changes })
+        Ok(Put { id: Some(id.as_uuid()), name, is_new: false, changes })
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+    async fn end(tx: &mut Tx, caller: Caller, id: ChannelId) -> Result<Option<String>, Problem> {
         let Some(channel) = channels::lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };

@@ -6,15 +6,16 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::route::Facts;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::watchdog::LATE_MS;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::monitors;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// How many monitors the answer lists.
 const LISTED: usize = 20;
@@ -32,7 +33,7 @@ pub(super) async fn coverage(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let all = channels::all(&mut tx, caller.organisation).await?;
-    let faults: BTreeMap<Uuid, String> =
+    let faults: BTreeMap<ChannelId, String> =
         all.iter().filter_map(|it| Some((it.id, fault(it, now)?))).collect();
     // Every monitor has a channel then, so none needs to be read.
     if faults.is_empty() && all.iter().any(|channel| channel.is_default) {
@@ -53,7 +54,7 @@ pub(super) async fn coverage(
     Ok(Json(types::ChannelCoverage { uncovered_count, uncovered, warning }))
 }
 
-fn fault(channel: &Channel, now: i64) -> Option<String> {
+fn fault(channel: &Channel, now: Timestamp) -> Option<String> {
     let name = &channel.name;
     match (&channel.disabled, channel.failing_since) {
         (Some(_), _) => Some(format!(" The channel {name} is disabled.")),

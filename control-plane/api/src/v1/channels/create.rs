@@ -11,6 +11,7 @@ use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Auditable;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel,
 };
@@ -20,7 +21,6 @@ use hyperverge_control_store::channels::{self, Channel, DISABLED_BY_HAND, Signin
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
-use uuid::Uuid;
 
 /// The new channel.
 #[derive(Serialize, utoipa::ToSchema)]
@@ -61,7 +61,7 @@ pub(super) async fn create(
 pub(super) async fn insert(
     tx: &mut Tx,
     api: &Api,
-    organisation: Uuid,
+    organisation: OrganisationId,
     draft: Draft<types::NewChannel>,
 ) -> Result<CreatedChannel, Problem> {
     let Draft { value: new, problems } = draft;

@@ -7,6 +7,7 @@ use crate::precondition::IfMatch;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::evaluation::report_no_more;
 use hyperverge_control_store::channels::{self, Channel};
@@ -22,7 +23,7 @@ use hyperverge_control_store::{Tx, audit, deliveries};
 pub(super) async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<ChannelId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let organisation = caller.organisation;

@@ -8,6 +8,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_store::channels;
 
 /// Returns a channel.
@@ -17,7 +18,7 @@ use hyperverge_control_store::channels;
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<ChannelId>,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
     let channel = channels::get(&mut tx, caller.organisation, id)

@@ -17,9 +17,10 @@ pub(super) use applied::Channels;
 
 use crate::from_stored::FromStored;
 use crate::precondition::{etag, etag_in_state, with_source};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::check_time_zone;
 use hyperverge_control_core::notification::escalation::check_reminder;
 use hyperverge_control_store::channels::{self, Channel};
@@ -29,7 +30,6 @@ use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -44,7 +44,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 impl FromStored<Channel> for types::Channel {
     fn from_stored(channel: Channel) -> Self {
         Self {
-            id: channel.id,
+            id: channel.id.as_uuid(),
             source: None,
             name: channel.name,
             kind: channel.config.kind().into(),
@@ -53,13 +53,13 @@ impl FromStored<Channel> for types::Channel {
             remind_every: channel.remind_every,
             time_zone: channel.time_zone,
             public_key: channel.signing.public_key,
-            old_secret_until: channel.signing.previous_until.map(Timestamp),
+            old_secret_until: channel.signing.previous_until.map(ApiTimestamp::from),
             default: channel.is_default,
             enabled: channel.disabled.is_none(),
             disabled_reason: channel.disabled,
-            failing_since: channel.failing_since.map(Timestamp),
+            failing_since: channel.failing_since.map(ApiTimestamp::from),
             revision: channel.revision,
-            created_at: Timestamp(channel.created_at),
+            created_at: ApiTimestamp::from(channel.created_at),
         }
     }
 }
@@ -77,7 +77,7 @@ fn etag_of(channel: &types::Channel) -> HeaderValue {
 /// The answers for these channels, with their sources.
 async fn show(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     rows: Vec<Channel>,
 ) -> Result<Vec<types::Channel>, StoreError> {
     let ids = rows.iter().map(|row| row.id).collect();
@@ -111,6 +111,10 @@ fn name_taken(error: StoreError) -> Problem {
 }
 
 /// Locks the channel until the commit, and returns it.
-async fn locked(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Channel, Problem> {
+async fn locked(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: ChannelId,
+) -> Result<Channel, Problem> {
     channels::lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("channel"))
 }

@@ -15,6 +15,7 @@ use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::Diff;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::Tx;
@@ -66,7 +67,7 @@ pub(super) struct ChannelChange {
 pub(super) async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<ChannelId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {

@@ -8,6 +8,7 @@ use crate::v1::monitors::{NameList, rename_entry};
 use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::Field;
+use hyperverge_control_core::ids::{ChannelId, MonitorId, ObjectiveId, OrganisationId, RouteId};
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::subject::SubjectKind;
@@ -15,7 +16,6 @@ use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::routes::{self, ROUTES};
 use hyperverge_control_store::{StoreError, Tx, monitors, objectives, references};
-use uuid::Uuid;
 
 const NOTIFY: NameList = (|names| Field::Notify(names), |spec| &mut spec.notify);
 
@@ -24,13 +24,17 @@ const SHOWN: usize = 5;
 
 /// The ids and names of all that names one channel.
 struct References {
-    monitors: Vec<(Uuid, String)>,
-    routes: Vec<(Uuid, String)>,
-    objectives: Vec<(Uuid, String)>,
+    monitors: Vec<(MonitorId, String)>,
+    routes: Vec<(RouteId, String)>,
+    objectives: Vec<(ObjectiveId, String)>,
 }
 
 impl References {
-    async fn to(tx: &mut Tx, organisation: Uuid, channel: &str) -> Result<Self, StoreError> {
+    async fn to(
+        tx: &mut Tx,
+        organisation: OrganisationId,
+        channel: &str,
+    ) -> Result<Self, StoreError> {
         Ok(Self {
             monitors: monitors::naming_channel(tx, organisation, channel).await?,
             routes: routes::naming_channel(tx, organisation, channel).await?,
@@ -43,10 +47,13 @@ impl References {
 pub(super) async fn require_none(tx: &mut Tx, channel: &Channel) -> Result<(), Problem> {
     let References { monitors, routes, objectives } =
         References::to(tx, channel.organisation_id, &channel.name).await?;
-    for (kind, found) in [("monitors", monitors), ("routes", routes), ("objectives", objectives)] {
+    for (kind, found) in [
+        ("monitors", shown_names(monitors)),
+        ("routes", shown_names(routes)),
+        ("objectives", shown_names(objectives)),
+    ] {
         if !found.is_empty() {
-            let names = Vec::from_iter(found.into_iter().take(SHOWN).map(|(_, name)| name));
-            let names = names.join(", ");
+            let names = found.join(", ");
             let detail = format!("{kind} name this channel, so it cannot be deleted: {names}");
             return Err(Problem::conflict(detail));
         }
@@ -54,12 +61,16 @@ pub(super) async fn require_none(tx: &mut Tx, channel: &Channel) -> Result<(), P
     Ok(())
 }
 
+fn shown_names<I>(references: Vec<(I, String)>) -> Vec<String> {
+    references.into_iter().take(SHOWN).map(|(_, name)| name).collect()
+}
+
 /// Locks the channel that is to have this name. For a rename, it first locks what names the channel,
 /// because an edit of those locks in this order too.
 pub(super) async fn lock(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: ChannelId,
     name: Option<&str>,
 ) -> Result<Channel, Problem> {
     let present = channels::get(tx, organisation, id).await?;

@@ -8,6 +8,8 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::ChannelId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::renew_keys;
 use hyperverge_control_store::{audit, channels};
 use hyperverge_protocol::duration::Span;
@@ -33,11 +35,10 @@ pub(super) struct Rotation {
 pub(super) async fn rotate_secret(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<ChannelId>,
     Params(rotation): Params<Rotation>,
 ) -> Result<Json<types::NewSecret>, Problem> {
-    let keep_ms =
-        rotation.keep_old.map(|span| i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX));
+    let keep_ms = rotation.keep_old.map(|span| TimeDelta::from_std(span.0));
     if keep_ms.is_some_and(|ms| ms > limits::OLD_SECRET_MS) {
         let problem = FieldProblem::new("keep_old", "must be at most 30 days");
         return Err(Problem::invalid(vec![problem]));
@@ -49,7 +50,7 @@ pub(super) async fn rotate_secret(
         return Err(Problem::conflict("only a webhook has a signing secret"));
     }
     let now = tx.now().await?;
-    let until = keep_ms.filter(|ms| *ms > 0).map(|ms| now.saturating_add(ms));
+    let until = keep_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
     let secret = renew_keys(
         &api.shared.keys,
         &mut channel,

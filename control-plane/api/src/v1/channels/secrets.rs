@@ -3,17 +3,17 @@
 use crate::Problem;
 use crate::v1::secrets::{Used, used};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{ChannelConfig, channel_secret_names, fill_channel};
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channel_secrets::conceal_filled;
 use hyperverge_control_store::named_secrets::uses;
-use uuid::Uuid;
 
 /// Checks and notes the secrets that `config` uses. Returns it without secrets, and encrypted.
 pub(super) async fn seal(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, id): (Uuid, Uuid),
+    (organisation, id): (OrganisationId, ChannelId),
     config: &ChannelConfig,
     stored: Option<&ChannelConfig>,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), Problem> {

@@ -6,6 +6,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_services::notify::{self, TestError};
 use hyperverge_control_store::channels;
 use hyperverge_protocol::legacy;
@@ -18,7 +19,7 @@ use hyperverge_protocol::legacy;
 pub(super) async fn test(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<ChannelId>,
 ) -> Result<Json<types::ChannelTest>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let channel = channels::get(&mut tx, caller.organisation, id)

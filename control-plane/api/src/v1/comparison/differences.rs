@@ -6,10 +6,12 @@ use crate::limits::{DIFFERING_MONITORS, LISTED_DIFFERING_MONITORS, UNCACHED_DIFF
 use crate::page::{Page, PageQuery, Paged};
 use crate::v1::monitors::filter::labels;
 use crate::v1::named;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::differences::{ComparedMonitor, Difference, differences};
+use hyperverge_control_core::ids::{OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::latency::compared;
 use hyperverge_control_store::monitors_found::has_labels;
 use hyperverge_control_store::{Store, StoreError};
@@ -18,7 +20,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use tokio::sync::Mutex;
-use uuid::Uuid;
 
 /// The page and the filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -55,7 +56,7 @@ pub(super) async fn list(
     let region = named::region(&mut tx, caller.organisation, query.region.as_deref()).await?;
     let only = named::monitor(&mut tx, caller.organisation, query.monitor.as_deref()).await?;
     drop(tx);
-    let is_asked = |id: Uuid| region.as_ref().is_none_or(|region| region.id == id);
+    let is_asked = |id: RegionId| region.as_ref().is_none_or(|region| region.id == id);
     let monitors = api.differences.read(&api.shared.store, caller.organisation).await?;
     let mut found = differences(monitors.iter().filter(|it| {
         only.is_none_or(|id| id == it.id)
@@ -72,16 +73,16 @@ fn view(difference: Difference<'_>) -> types::RegionDifference {
     let Difference { typical, findings } = difference;
     let monitors =
         findings.iter().take(LISTED_DIFFERING_MONITORS).map(|it| types::DifferingMonitor {
-            id: it.monitor.id,
+            id: it.monitor.id.as_uuid(),
             name: it.monitor.name.clone(),
-            since: Timestamp(it.since),
+            since: ApiTimestamp::from(it.since),
             what: it.detail.clone(),
         });
     types::RegionDifference {
         region: typical.region.map(|region| region.name.clone()),
         kind: typical.kind.to_string(),
         cause: typical.cause.map(str::to_owned),
-        since: Timestamp(typical.since),
+        since: ApiTimestamp::from(typical.since),
         what: typical.what,
         elsewhere: typical.elsewhere.sentence().to_owned(),
         summary,
@@ -93,11 +94,11 @@ fn view(difference: Difference<'_>) -> types::RegionDifference {
 /// Every open console asks for the differences. If many monitors differ, the consoles of an
 /// organisation share one reading, which then uses at most a tenth of a core.
 #[derive(Debug, Default)]
-pub(crate) struct DifferenceCache(Mutex<BTreeMap<Uuid, Arc<Mutex<Reading>>>>);
+pub(crate) struct DifferenceCache(Mutex<BTreeMap<OrganisationId, Arc<Mutex<Reading>>>>);
 
 #[derive(Debug, Default)]
 struct Reading {
-    valid: Range<i64>,
+    valid: Range<Timestamp>,
     monitors: Arc<[ComparedMonitor]>,
 }
 
@@ -105,7 +106,7 @@ impl DifferenceCache {
     async fn read(
         &self,
         store: &Store,
-        organisation: Uuid,
+        organisation: OrganisationId,
     ) -> Result<Arc<[ComparedMonitor]>, StoreError> {
         let reading = self.0.lock().await.entry(organisation).or_default().clone();
         let mut reading = reading.lock().await;

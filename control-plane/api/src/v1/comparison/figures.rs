@@ -1,12 +1,14 @@
 //! Reads the figures of monitors in each region.
 
-use crate::Timestamp;
+use crate::Timestamp as ApiTimestamp;
 use crate::limits::LISTED_SLOWDOWNS;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{RegionState, Thresholds, view};
 use hyperverge_control_core::evaluation::WatchedMonitor;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::{Band, Slowdown};
 use hyperverge_control_core::series::ChartPoint;
+use hyperverge_control_core::time::{Micros, Timestamp};
 use hyperverge_control_store::latency::{bands, slowdowns};
 use hyperverge_control_store::results::{self, CurrentResult};
 use hyperverge_control_store::{StoreError, Tx, charts, series};
@@ -15,7 +17,6 @@ use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// What is stored of a monitor in a region.
 #[derive(Default)]
@@ -30,12 +31,12 @@ struct Cell<'a> {
 
 pub(super) async fn read(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     monitors: &[&WatchedMonitor],
-    range: &Range<i64>,
-    now: i64,
+    range: &Range<Timestamp>,
+    now: Timestamp,
 ) -> Result<Vec<types::MonitorComparison>, StoreError> {
-    let ids: Vec<Uuid> = monitors.iter().map(|monitor| monitor.monitor_id).collect();
+    let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.monitor_id).collect();
     let bands = bands::of_monitors(tx, organisation, ids.clone()).await?;
     let newest = results::current(tx, organisation, ids.clone()).await?;
     let slowdowns = slowdowns::overlapping(tx, organisation, ids, range, LISTED_SLOWDOWNS).await?;
@@ -58,7 +59,7 @@ pub(super) async fn read(
         cells.retain(|_, cell| cell.state.is_some() || cell.totals.checks > 0);
         let regions = cells.into_iter().map(|(region, cell)| figures(region, cell)).collect();
         items.push(types::MonitorComparison {
-            monitor_id,
+            monitor_id: monitor_id.as_uuid(),
             monitor: monitor.spec.name.clone(),
             regions,
         });
@@ -69,7 +70,8 @@ pub(super) async fn read(
 fn figures(region: String, cell: Cell<'_>) -> types::RegionFigures {
     let Cell { state, totals, band, slowdowns, newest } = cell;
     let (checks, failed) = (u64::from(totals.checks), u64::from(totals.failed));
-    let change = totals.p50.zip(band).map(|(p50, band)| p50 as f64 / band.median.max(1) as f64);
+    let change =
+        totals.p50.zip(band).map(|(p50, band)| p50.as_micros() as f64 / band.median.max(1) as f64);
     let change = slowdowns
         .iter()
         .map(|it| it.factor)
@@ -88,15 +90,15 @@ fn figures(region: String, cell: Cell<'_>) -> types::RegionFigures {
         p99: totals.p99.map(millis),
         phases: phases(totals.phases),
         band: band.map(|band| types::LatencyBand {
-            usual: millis(band.median),
-            limit: millis(band.limit),
+            usual: millis(Micros::from_micros(band.median)),
+            limit: millis(Micros::from_micros(band.limit)),
             phases: phases(std::array::from_fn(|at| {
-                band.phases.get(at).copied().filter(|us| *us > 0)
+                band.phases.get(at).copied().filter(|us| *us > 0).map(Micros::from_micros)
             })),
         }),
         change: change.map(|change| (change * 100.0).round() / 100.0),
         slowdowns: slowdowns.iter().map(slowdown).collect(),
-        checked_at: newest.map(|check| Timestamp(check.started_us / 1_000)),
+        checked_at: newest.map(|check| ApiTimestamp::from(check.started_us.to_millis())),
         address: newest.and_then(|check| check.address.clone()),
         certificate: newest.and_then(certificate),
     }
@@ -104,8 +106,8 @@ fn figures(region: String, cell: Cell<'_>) -> types::RegionFigures {
 
 fn slowdown(slowdown: &Slowdown) -> types::Slowdown {
     types::Slowdown {
-        started_at: Timestamp(slowdown.started_at),
-        ended_at: slowdown.end.map(|(at, _)| Timestamp(at)),
+        started_at: ApiTimestamp::from(slowdown.started_at),
+        ended_at: slowdown.end.map(|(at, _)| ApiTimestamp::from(at)),
         ending: slowdown.end.map(|(_, ending)| ending.to_string()),
         phase: slowdown.phase.map(|phase| phase.to_string()),
         usual: millis(slowdown.usual),
@@ -115,7 +117,7 @@ fn slowdown(slowdown: &Slowdown) -> types::Slowdown {
 }
 
 fn certificate(check: &CurrentResult) -> Option<types::SeenCertificate> {
-    let expires_at = Timestamp(check.certificate_expires_s?.saturating_mul(1_000));
+    let expires_at = ApiTimestamp(check.certificate_expires_s?.saturating_mul(1_000));
     let details = check.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
     let tls = details.and_then(|details| Details::from_wire(&details).tls).unwrap_or_default();
     let [subject, issuer, fingerprint] =
@@ -123,11 +125,11 @@ fn certificate(check: &CurrentResult) -> Option<types::SeenCertificate> {
     Some(types::SeenCertificate { subject, issuer, fingerprint, expires_at })
 }
 
-fn phases(us: [Option<i64>; 5]) -> types::Phases {
+fn phases(us: [Option<Micros>; 5]) -> types::Phases {
     let [resolve, connect, tls, processing, transfer] = us.map(|us| us.map(millis));
     types::Phases { resolve, connect, tls, processing, transfer }
 }
 
-fn millis(us: i64) -> f64 {
-    us as f64 / 1e3
+fn millis(us: Micros) -> f64 {
+    us.as_micros() as f64 / 1e3
 }

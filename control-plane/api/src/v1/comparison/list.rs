@@ -7,17 +7,18 @@ use crate::limits::COMPARED_SERIES;
 use crate::page::{Page, PageQuery, Paged};
 use crate::v1::monitors::filter::{labels, search_text};
 use crate::v1::named;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::latency::compared;
 use hyperverge_control_store::monitors_found::{self, Filter};
 use hyperverge_control_store::{Tx, monitors, states};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
-use uuid::Uuid;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// The rank of monitors without an incident or a slowdown.
 const LAST_RANK: u8 = 2;
 
@@ -27,9 +28,9 @@ const LAST_RANK: u8 = 2;
 #[into_params(parameter_in = Query)]
 pub(super) struct ComparisonQuery {
     /// The start. The default is a day before `to`.
-    from: Option<Timestamp>,
+    from: Option<ApiTimestamp>,
     /// The end. The default is now.
-    to: Option<Timestamp>,
+    to: Option<ApiTimestamp>,
     /// The most monitors on a page, 1 to 200. With many regions, a page has fewer.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
@@ -63,8 +64,8 @@ pub(super) async fn compare(
     let now = tx.now().await?;
     // All pages use the time of the first one, so that no monitor changes its place.
     let (at, after) = page.after()?.map_or(Ok((now, String::new())), |key| position(&key, now))?;
-    let to = query.to.map_or(at, |to| to.0.min(at));
-    let range = query.from.map_or(to - DAY_MS, |from| from.0).max(0)..to;
+    let to = query.to.map_or(at, |to| Timestamp::from(to).min(at));
+    let range = query.from.map_or(to - DAY_MS, Timestamp::from).max(Timestamp::UNIX_EPOCH)..to;
     if range.is_empty() {
         return Err(Problem::field("from", "must be before `to`, and before now"));
     }
@@ -74,11 +75,11 @@ pub(super) async fn compare(
         false => Default::default(),
     };
     let keyed = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&LAST_RANK)), id);
-    let mut left: Vec<(String, Uuid)> =
+    let mut left: Vec<(String, MonitorId)> =
         found.into_iter().map(keyed).filter(|(key, _)| *key > after).collect();
     left.sort_unstable();
 
-    let ids: Vec<Uuid> = left.iter().take(limit).map(|(_, id)| *id).collect();
+    let ids: Vec<MonitorId> = left.iter().take(limit).map(|(_, id)| *id).collect();
     let watched = states::watched(&mut tx, organisation, &ids).await?;
     let (mut shown, mut series, mut taken) = (Vec::new(), 0, 0);
     while taken < ids.len() && series < COMPARED_SERIES {
@@ -91,16 +92,24 @@ pub(super) async fn compare(
     Ok(Paged::continued(figures::read(&mut tx, organisation, &shown, &range, now).await?, next))
 }
 
-fn position(key: &str, now: i64) -> Result<(i64, String), Problem> {
-    let read =
-        |(at, after): (&str, &str)| Some((at.parse::<i64>().ok()?.clamp(0, now), after.to_owned()));
+fn position(key: &str, now: Timestamp) -> Result<(Timestamp, String), Problem> {
+    let read = |(at, after): (&str, &str)| {
+        Some((
+            Timestamp::from_millis(at.parse().ok()?).clamp(Timestamp::UNIX_EPOCH, now),
+            after.to_owned(),
+        ))
+    };
     let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
     key.split_once(' ').and_then(read).ok_or_else(problem)
 }
 
 impl ComparisonQuery {
     /// The ids and names of all monitors that match.
-    async fn find(self, tx: &mut Tx, organisation: Uuid) -> Result<Vec<(Uuid, String)>, Problem> {
+    async fn find(
+        self,
+        tx: &mut Tx,
+        organisation: OrganisationId,
+    ) -> Result<Vec<(MonitorId, String)>, Problem> {
         let filter = Filter {
             text: search_text(self.text)?,
             labels: self.label.as_deref().map(labels).transpose()?.unwrap_or_default(),

@@ -11,6 +11,7 @@ use crate::{Api, Problem};
 use axum::{extract::State, response::Response};
 use http::StatusCode;
 use hyperverge_api_types::{Correction, NewCorrection};
+use hyperverge_control_core::ids::CorrectionId;
 use hyperverge_control_store::manual_corrections::{self, CORRECTIONS};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -48,7 +49,7 @@ async fn create(
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<CorrectionId>,
 ) -> Result<Response, Problem> {
     resource::get::<Correction>(&api, caller, id).await
 }
@@ -59,7 +60,7 @@ async fn get(
 async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<CorrectionId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = CORRECTIONS.lock(&mut tx, caller.organisation, id).await?;

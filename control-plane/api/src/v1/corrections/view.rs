@@ -4,20 +4,21 @@ use crate::limits::{self, CORRECTION_REASON_CHARS, UPTIME_DAYS};
 use crate::precondition::etag;
 use crate::resource::{Context, View};
 use crate::v1::definitions::unknown_monitors;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types::{Correction, NewCorrection};
 use hyperverge_control_core::notification::suppression::line_problem;
 use hyperverge_control_core::selection::Selection;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::ManualCorrection;
 use hyperverge_control_store::manual_corrections::{self, CORRECTIONS, StoredCorrection};
 use hyperverge_control_store::{StoreError, Table, pasts};
 use hyperverge_protocol::problem::FieldProblem;
 use std::convert::Infallible;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// A client's clock may be this far ahead, ms. An end within that time means now.
-const CLOCK_AHEAD_MS: i64 = 60_000;
+const CLOCK_AHEAD_MS: TimeDelta = TimeDelta::from_mins(1);
 
 impl View for Correction {
     type Row = StoredCorrection;
@@ -29,9 +30,13 @@ impl View for Correction {
     const LIMIT: (i64, &'static str) = (limits::CORRECTIONS, "corrections");
 
     async fn create(at: &mut Context<'_>, new: NewCorrection) -> Result<Self::Row, Problem> {
-        let NewCorrection { kind, monitors, labels, starts_at, ends_at: Timestamp(end), reason } =
-            new;
-        let time = starts_at.0..if end <= at.now + CLOCK_AHEAD_MS { end.min(at.now) } else { end };
+        let NewCorrection { kind, monitors, labels, starts_at, ends_at, reason } = new;
+        let end = Timestamp::from(ends_at);
+        let time = Timestamp::from(starts_at)..if end <= at.now + CLOCK_AHEAD_MS {
+            end.min(at.now)
+        } else {
+            end
+        };
         let known = pasts::known(at.tx, at.caller.organisation, time.start).await?;
         let members = Selection { monitors: &monitors, labels: &labels }.members(&known, &time);
         // A monitor that was created later had no label then. Its name selects it, unless a deleted
@@ -49,7 +54,11 @@ impl View for Correction {
         Ok(StoredCorrection { correction, monitors, labels, monitor_count, created_by, created_at })
     }
 
-    fn change(_: &mut Self::Row, never: Infallible, _: i64) -> Result<Vec<FieldProblem>, Problem> {
+    fn change(
+        _: &mut Self::Row,
+        never: Infallible,
+        _: Timestamp,
+    ) -> Result<Vec<FieldProblem>, Problem> {
         match never {}
     }
 
@@ -89,8 +98,8 @@ impl View for Correction {
             monitors: row.monitors,
             labels: row.labels,
             monitor_count: row.monitor_count,
-            created_by: row.created_by,
-            created_at: Timestamp(row.created_at),
+            created_by: row.created_by.as_uuid(),
+            created_at: ApiTimestamp::from(row.created_at),
         };
         Ok(rows.into_iter().map(show).collect())
     }

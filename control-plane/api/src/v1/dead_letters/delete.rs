@@ -5,6 +5,7 @@ use crate::input::Id;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::DeliveryId;
 
 /// Discards a dead letter, so that it is not sent again.
 #[utoipa::path(delete, path = "/dead-letters/{id}", tag = "notification", operation_id = "delete_dead_letter",
@@ -12,7 +13,7 @@ use http::StatusCode;
 pub(super) async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<DeliveryId>,
 ) -> Result<StatusCode, Problem> {
     super::end(&api, caller, id).await?;
     Ok(StatusCode::NO_CONTENT)

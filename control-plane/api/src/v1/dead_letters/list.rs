@@ -7,10 +7,10 @@ use crate::page::{Page, PageQuery, Paged};
 use crate::{Api, Problem};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Lists notifications that could not be delivered, the oldest first.
 #[utoipa::path(get, path = "/dead-letters", tag = "notification", operation_id = "list_dead_letters",
@@ -23,7 +23,7 @@ pub(super) async fn list(
     let mut tx = api.shared.store.read().await?;
     let after = query.after_id()?;
     let rows = deliveries::dead_letters(&mut tx, caller.organisation, after, query.rows()?).await?;
-    let mut channels: BTreeMap<Uuid, Channel> = BTreeMap::new();
+    let mut channels: BTreeMap<ChannelId, Channel> = BTreeMap::new();
     for row in &rows {
         if !channels.contains_key(&row.channel_id)
             && let Some(channel) = channel_of(&mut tx, row).await?

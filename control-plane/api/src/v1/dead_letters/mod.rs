@@ -6,15 +6,15 @@ mod list;
 mod replay;
 mod replay_all;
 
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, Delivery};
 use hyperverge_control_store::{StoreError, Tx, audit};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -27,21 +27,21 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 
 fn view(delivery: Delivery, channel: &Channel) -> types::DeadLetter {
     types::DeadLetter {
-        id: delivery.id,
-        incident_id: delivery.notice.incident_id,
+        id: delivery.id.as_uuid(),
+        incident_id: delivery.notice.incident_id.as_uuid(),
         kind: delivery.notice.kind.into(),
         subject: delivery.notice.subject.name,
         summary: delivery.notice.summary,
-        channel_id: delivery.channel_id,
+        channel_id: delivery.channel_id.as_uuid(),
         channel: channel.name.clone(),
         recipient: delivery.recipient,
         state: delivery.state.to_string(),
         attempts: delivery.attempts,
         last_error: delivery.last_error,
         may_have_arrived: delivery.outcome_unknown,
-        created_at: Timestamp(delivery.created_at),
-        dead_at: delivery.settled_at.map(Timestamp),
-        replayed_at: delivery.replayed_at.map(Timestamp),
+        created_at: ApiTimestamp::from(delivery.created_at),
+        dead_at: delivery.settled_at.map(ApiTimestamp::from),
+        replayed_at: delivery.replayed_at.map(ApiTimestamp::from),
     }
 }
 
@@ -55,7 +55,7 @@ fn not_found() -> Problem {
 }
 
 /// Discards a dead letter.
-async fn end(api: &Api, caller: Caller, id: Uuid) -> Result<(), Problem> {
+async fn end(api: &Api, caller: Caller, id: DeliveryId) -> Result<(), Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     if !deliveries::discard(&mut tx, caller.organisation, id, now).await? {

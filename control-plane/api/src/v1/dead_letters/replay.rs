@@ -7,6 +7,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_store::{audit, deliveries};
 
 /// Resends a dead letter. It keeps its id, gets all attempts again, and says how late it is and how
@@ -17,7 +18,7 @@ use hyperverge_control_store::{audit, deliveries};
 pub(super) async fn replay(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<DeliveryId>,
 ) -> Result<Json<types::DeadLetter>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;

@@ -6,6 +6,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, Act, Diff, Field};
 use hyperverge_control_store::{channels, deliveries};
 use hyperverge_protocol::problem::FieldProblem;
@@ -30,7 +31,8 @@ pub(super) async fn replay_all(
             Some(found.ok_or_else(unknown)?.id)
         }
     };
-    let dead_at = from.map_or(0, |at| at.0)..to.map_or(i64::MAX, |at| at.0);
+    let dead_at = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from)
+        ..to.map_or(Timestamp::MAX, Timestamp::from);
     let replayed = deliveries::replay_all(&mut tx, organisation, channel, dead_at, now).await?;
     let known = channels::all(&mut tx, organisation).await?.into_iter();
     let disabled = known

@@ -11,6 +11,8 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::tokens;
@@ -18,7 +20,6 @@ use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// Creates a token that enrols one agent, or as many as `uses` says.
 #[utoipa::path(post, path = "/enrollment-tokens", tag = "fleet", operation_id = "create_enrollment_token",
@@ -77,9 +78,9 @@ fn judge(wanted: &types::NewEnrollmentToken, life: Duration) -> Vec<FieldProblem
 
 async fn region(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     wanted: &types::NewEnrollmentToken,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Region, Problem> {
     let name = &wanted.region;
     if let Some(region) = regions::by_name(tx, organisation, name).await? {

@@ -5,6 +5,7 @@ use crate::input::Id;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::EnrollmentTokenId;
 use hyperverge_control_store::{audit, tokens};
 
 /// Deletes an enrolment token. An agent that has used it stays enrolled.
@@ -13,7 +14,7 @@ use hyperverge_control_store::{audit, tokens};
 pub(super) async fn delete(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<EnrollmentTokenId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     if !tokens::delete(&mut tx, caller.organisation, id).await? {

@@ -1,21 +1,22 @@
 //! Draws and stores an enrolment token.
 
-use crate::Timestamp;
+use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types::CreatedEnrollmentToken;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, UserId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::regions::Region;
 use hyperverge_control_store::tokens::{self, NewToken};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::token::{EnrollmentToken, SECRET_BYTES, secret_hash};
 use rand::RngExt;
 use std::time::Duration;
-use uuid::Uuid;
 
 /// What a new token allows, and where its agents find the control plane.
 pub(crate) struct TokenTerms {
-    pub(crate) organisation: Uuid,
-    pub(crate) created_by: Uuid,
+    pub(crate) organisation: OrganisationId,
+    pub(crate) created_by: UserId,
     pub(crate) region: Region,
     pub(crate) life: Duration,
     pub(crate) uses: i64,
@@ -28,7 +29,7 @@ pub(crate) async fn issue(
     tx: &mut Tx,
     keys: &Keys,
     terms: TokenTerms,
-    now: i64,
+    now: Timestamp,
 ) -> Result<CreatedEnrollmentToken, StoreError> {
     let secret: [u8; SECRET_BYTES] = clock::rng().random();
     let keys = keys.for_token();
@@ -37,25 +38,25 @@ pub(crate) async fn issue(
     let mut token =
         EnrollmentToken::new(terms.addresses, link_keys, assignment_key, region.clone(), &secret);
     token.url = terms.url;
-    let life_ms = i64::try_from(terms.life.as_millis()).unwrap_or(i64::MAX);
+    let life_ms = TimeDelta::from_std(terms.life);
     let made = CreatedEnrollmentToken {
         id: clock::new_id(),
         token: token.to_text(),
         region,
-        created_at: Timestamp(now),
-        expires_at: Timestamp(now + life_ms),
+        created_at: ApiTimestamp::from(now),
+        expires_at: ApiTimestamp::from(now + life_ms),
         uses: terms.uses,
         ephemeral: terms.is_ephemeral,
         install_line: None,
         install_note: None,
     };
     let stored = NewToken {
-        id: made.id,
+        id: EnrollmentTokenId::from_uuid(made.id),
         secret_hash: secret_hash(&secret).to_vec(),
         region_id: terms.region.id,
         created_by: terms.created_by,
         created_at: now,
-        expires_at: made.expires_at.0,
+        expires_at: Timestamp::from(made.expires_at),
         uses: made.uses,
         is_ephemeral: made.ephemeral,
         trusted_keys: keys.fingerprints,

@@ -4,11 +4,11 @@ use crate::caller::Admin;
 use crate::from_stored::FromStored;
 use crate::input::Params;
 use crate::page::{Page, PageQuery, Paged};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::EnrollmentTokenId;
 use hyperverge_control_store::tokens::{self, EnrollmentToken};
-use uuid::Uuid;
 
 /// Lists enrolment tokens, the newest first.
 #[utoipa::path(get, path = "/enrollment-tokens", tag = "fleet", operation_id = "list_enrollment_tokens",
@@ -18,7 +18,7 @@ pub(super) async fn list(
     Admin(caller): Admin,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::EnrollmentToken>, Problem> {
-    let before = query.after_id()?.unwrap_or(Uuid::max());
+    let before = query.after_id()?.unwrap_or(EnrollmentTokenId::max());
     let mut tx = api.shared.store.read().await?;
     let rows = tokens::page(&mut tx, caller.organisation, before, query.rows()?).await?;
     Ok(Paged::new(rows, &query, |token| token.id.to_string())?
@@ -28,12 +28,12 @@ pub(super) async fn list(
 impl FromStored<EnrollmentToken> for types::EnrollmentToken {
     fn from_stored(token: EnrollmentToken) -> Self {
         Self {
-            id: token.id,
+            id: token.id.as_uuid(),
             region: token.region,
-            created_at: Timestamp(token.created_at),
-            created_by: token.created_by,
-            expires_at: Timestamp(token.expires_at),
-            used_at: token.used_at.map(Timestamp),
+            created_at: ApiTimestamp::from(token.created_at),
+            created_by: token.created_by.as_uuid(),
+            expires_at: ApiTimestamp::from(token.expires_at),
+            used_at: token.used_at.map(ApiTimestamp::from),
             used_by: token.used_by,
             uses: token.uses,
             used: token.used,

@@ -1,6 +1,6 @@
 //! Confirmation checks (bursts): the answer of each region, or why there were none.
 
-use crate::Timestamp;
+use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, why_not_asked};
@@ -9,12 +9,12 @@ use hyperverge_control_store::confirmations::{ConfirmationRound, KeptBack, Order
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     fn from_stored(burst: ConfirmationRound) -> Self {
         Self {
-            id: burst.id,
+            id: burst.id.as_uuid(),
             region: burst.region,
             is_recheck: burst.agent_id == RECHECK_ORIGIN,
-            asked_at: Timestamp(burst.asked_at),
-            expires_at: Timestamp(burst.expires_at),
-            settled_at: burst.settled_at.map(Timestamp),
+            asked_at: ApiTimestamp::from(burst.asked_at),
+            expires_at: ApiTimestamp::from(burst.expires_at),
+            settled_at: burst.settled_at.map(ApiTimestamp::from),
             outcome: burst.outcome,
             failures: burst.failures,
             orders: burst.orders.into_iter().map(types::RegionConfirmation::from_stored).collect(),
@@ -27,8 +27,8 @@ impl FromStored<Order> for types::RegionConfirmation {
         Self {
             region: order.region,
             agent_id: order.agent_id,
-            sent_at: order.sent_at.map(Timestamp),
-            answered_at: order.answered_at.map(Timestamp),
+            sent_at: order.sent_at.map(ApiTimestamp::from),
+            answered_at: order.answered_at.map(ApiTimestamp::from),
             failures: order.failures,
             successes: order.successes,
         }
@@ -38,6 +38,6 @@ impl FromStored<Order> for types::RegionConfirmation {
 impl FromStored<KeptBack> for types::SkippedConfirmation {
     fn from_stored(kept: KeptBack) -> Self {
         let why = why_not_asked(&kept.reason);
-        Self { at: Timestamp(kept.at), region: kept.region, reason: kept.reason, why }
+        Self { at: ApiTimestamp::from(kept.at), region: kept.region, reason: kept.reason, why }
     }
 }

@@ -4,20 +4,21 @@
 use crate::limits::GROUP_MEMBERS_IN_LIST;
 use crate::v1::groups::member;
 use crate::v1::incidents::group_cause;
-use crate::{Problem, Timestamp};
+use crate::{Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::explain::{Role, membership_clause};
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::history::{self, Joined};
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, alerts, groups};
-use uuid::Uuid;
 
 /// The group of the incident at the time `at`.
 pub(super) async fn group(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incident: &Incident,
-    at: i64,
+    at: Timestamp,
 ) -> Result<Option<types::ExplainedGroup>, Problem> {
     let joined = history::joins(tx, organisation, incident.id, at).await?.pop();
     let led = groups::led_by(tx, organisation, incident.id).await?;
@@ -42,15 +43,15 @@ pub(super) async fn group(
     let name = history::subject_name(tx, organisation, lead).await?.unwrap_or_default();
     let paged = group.paged && alerts::unaccepted(tx, organisation, vec![lead]).await?.is_empty();
     Ok(Some(types::ExplainedGroup {
-        id,
+        id: id.as_uuid(),
         summary: group.summary.clone(),
         state: group.state().into(),
-        opened_at: Timestamp(group.opened_at),
-        resolved_at: group.resolved_at.map(Timestamp),
+        opened_at: ApiTimestamp::from(group.opened_at),
+        resolved_at: group.resolved_at.map(ApiTimestamp::from),
         role: role.into(),
-        joined_at: Timestamp(joined_at),
+        joined_at: ApiTimestamp::from(joined_at),
         told: membership_clause(role, &name, paged),
-        lead: types::ExplainedLead { id: lead, name },
+        lead: types::ExplainedLead { id: lead.as_uuid(), name },
         paged,
         member_count: size.members,
         unresolved_count: size.failing,
@@ -62,7 +63,7 @@ pub(super) async fn group(
 /// Whether the incident was still in the group that it joined last. The database has only the
 /// present group. For an earlier time, a listed incident left when its own notification was
 /// decided.
-fn stays(joined: &Joined, incident: &Incident, at: i64) -> bool {
-    let left = at == i64::MAX || joined.suppressed && joined.moved_on;
+fn stays(joined: &Joined, incident: &Incident, at: Timestamp) -> bool {
+    let left = at == Timestamp::MAX || joined.suppressed && joined.moved_on;
     incident.group_id == Some(joined.group) || !left
 }

@@ -7,7 +7,7 @@ use crate::caller::Viewer;
 use crate::from_stored::FromStored;
 use crate::input::Id;
 use crate::v1::incidents::view;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
@@ -15,8 +15,10 @@ use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
     HeadlineInput, NoticeStands, Stored, asked, decided_again, incident_headline,
 };
+use hyperverge_control_core::ids::{ChannelId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::confirmations::{self, Confirmation};
 use hyperverge_control_store::history::{
@@ -25,14 +27,13 @@ use hyperverge_control_store::history::{
 use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::{StoreError, Tx, deliveries};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// How many of the newest decisions are shown, besides the first one.
 const EVENTS: i64 = 199;
 /// How many bursts are shown.
 const BURSTS: i64 = 20;
 /// The largest difference between the clocks of agents and control plane, in milliseconds.
-const BURSTS_BEFORE_MS: i64 = 5_000;
+const BURSTS_BEFORE_MS: TimeDelta = TimeDelta::from_secs(5);
 /// How many checks of each region are shown around the beginning, and around the end.
 const CHECKS_BEFORE: usize = 20;
 /// See [`CHECKS_BEFORE`].
@@ -46,7 +47,7 @@ const CHECKS_END: usize = 5;
 pub(super) async fn explain(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<types::IncidentExplanation>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
@@ -56,9 +57,10 @@ pub(super) async fn explain(
     let events = events_of(&mut tx, organisation, id).await?;
     let intents = history::intents(&mut tx, organisation, id).await?;
     let over = incident.resolved_at;
-    let told = history::incident_deliveries(&mut tx, organisation, id, over, i64::MAX).await?;
+    let told =
+        history::incident_deliveries(&mut tx, organisation, id, over, Timestamp::MAX).await?;
     let channels = channels_of(&mut tx, organisation, &told).await?;
-    let group = group(&mut tx, organisation, &incident, i64::MAX).await?;
+    let group = group(&mut tx, organisation, &incident, Timestamp::MAX).await?;
     let checks = checks(&mut tx, organisation, &incident, &events).await?;
     let confirmation = confirmation_of(&mut tx, organisation, &incident).await?;
     let now = tx.now().await?;
@@ -90,14 +92,15 @@ fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
     let reasons = event.evidence.get("reasons").cloned();
     types::ExplainedDecision {
         number: event.number,
-        at: Timestamp(event.at),
+        at: ApiTimestamp::from(event.at),
         kind: event.kind,
         summary: event.summary,
         reasons: reasons
             .and_then(|reasons| serde_json::from_value(reasons).ok())
             .unwrap_or_default(),
         vote: input.as_ref().map(|input| views::vote_count(&input.evaluation)),
-        flapping_until: waits.map(|it| Timestamp(event.at.saturating_add(it.flap.settle_ms))),
+        flapping_until: waits
+            .map(|it| ApiTimestamp::from(event.at.saturating_add(it.flap.settle_ms))),
         replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.with },
         input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
     }
@@ -124,10 +127,10 @@ fn evaluation(event: &Event) -> Option<Evaluation> {
 /// The channels of these notifications, without deleted ones.
 pub(super) async fn channels_of(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     told: &[IncidentDelivery],
 ) -> Result<Vec<Channel>, StoreError> {
-    let ids: BTreeSet<Uuid> = told.iter().map(|one| one.delivery.channel_id).collect();
+    let ids: BTreeSet<ChannelId> = told.iter().map(|one| one.delivery.channel_id).collect();
     let mut found = Vec::new();
     for id in ids {
         found.extend(channels::get(tx, organisation, id).await?);
@@ -136,7 +139,7 @@ pub(super) async fn channels_of(
 }
 
 /// The monitor that an incident is about.
-fn monitor_of(incident: &Incident) -> Option<Uuid> {
+fn monitor_of(incident: &Incident) -> Option<MonitorId> {
     let is_monitor = incident.subject_kind == SubjectKind::Monitor;
     incident.subject_id.parse().ok().filter(|_| is_monitor)
 }
@@ -144,10 +147,10 @@ fn monitor_of(incident: &Incident) -> Option<Uuid> {
 /// The first decision, and the newest ones.
 async fn events_of(
     tx: &mut Tx,
-    organisation: Uuid,
-    incident: Uuid,
+    organisation: OrganisationId,
+    incident: IncidentId,
 ) -> Result<Vec<Event>, StoreError> {
-    let newest = incidents::newest(tx, organisation, incident, i64::MAX, EVENTS).await?;
+    let newest = incidents::newest(tx, organisation, incident, Timestamp::MAX, EVENTS).await?;
     let mut events = match newest.first() {
         Some(event) if event.number > 1 => {
             incidents::timeline(tx, organisation, incident, 0, 1).await?
@@ -161,12 +164,12 @@ async fn events_of(
 /// The confirmation checks from the first failure to the end, and failures without them.
 async fn confirmation_of(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incident: &Incident,
 ) -> Result<Confirmation, StoreError> {
     let Some(monitor_id) = monitor_of(incident) else { return Ok(Confirmation::default()) };
     let from = incident.started_at.min(incident.opened_at).saturating_sub(BURSTS_BEFORE_MS);
-    let until = incident.resolved_at.unwrap_or(i64::MAX);
+    let until = incident.resolved_at.unwrap_or(Timestamp::MAX);
     confirmations::confirmation(tx, organisation, monitor_id, (from, until), BURSTS).await
 }
 
@@ -194,7 +197,7 @@ fn left_out(
 /// The checks of the failing regions around the beginning and the end, in order.
 async fn checks(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     incident: &Incident,
     events: &[Event],
 ) -> Result<Vec<Check>, StoreError> {
@@ -206,7 +209,10 @@ async fn checks(
     for region in hurting(events) {
         let first = events.iter().find(|event| says_hurt(event, &region));
         let until = first.map_or(incident.opened_at, |event| event.at);
-        let from = incident.started_at.min(incident.opened_at).saturating_sub(before);
+        let from = incident
+            .started_at
+            .min(incident.opened_at)
+            .saturating_sub(TimeDelta::from_millis(before));
         let span = Span { organisation_id, monitor_id, from, until };
         let mut of_region = history::checks(tx, span, &region, CHECKS_BEFORE).await?;
         if let Some(until) = incident.resolved_at {
@@ -263,7 +269,7 @@ fn summary(
         intents.iter().filter(|intent| intent.kind != "resolved").collect();
     let outages: Vec<&StoredIntent> = all.iter().copied().filter(|intent| !intent.quiet).collect();
     // Once people were notified, only a notification that the monitor is down can be missing.
-    let waits = waiting(intents, incident.verdict, i64::MAX)
+    let waits = waiting(intents, incident.verdict, Timestamp::MAX)
         .filter(|intent| !intent.quiet || notices.is_empty());
     let settled =
         |intents: &[&StoredIntent]| intents.iter().rev().find_map(|intent| intent.outcome.clone());

@@ -8,7 +8,7 @@ use crate::from_stored::FromStored;
 use crate::input::{Id, Params};
 use crate::limits::{EXPLAIN_MISSED, EXPLAIN_RESULTS};
 use crate::v1::incidents::view;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
@@ -17,23 +17,24 @@ use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{Evaluation, MonitorRegion, Scope};
 use hyperverge_control_core::explain::{At, why_at};
 use hyperverge_control_core::history::{History, Replay, ReplayPolicy};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::route::Facts;
 use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::utc;
 use hyperverge_control_store::history::{self, Check, Depth, Span};
 use hyperverge_control_store::{StoreError, Tx, confirmations, monitors, record, suppressions};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// How many checks of each region are shown.
 const CHECKS: usize = 5;
 /// How many bursts are shown, and from how many milliseconds before the time.
 const BURSTS: i64 = 20;
 /// See [`BURSTS`].
-const BURSTS_MS: i64 = 600_000;
+const BURSTS_MS: TimeDelta = TimeDelta::from_mins(10);
 /// How much data is read to rebuild the state.
 const DEPTH: Depth = Depth { results: EXPLAIN_RESULTS, ranges: EXPLAIN_MISSED, messages: true };
 
@@ -54,7 +55,7 @@ pub(super) struct MomentQuery {
 pub(super) async fn explain(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(monitor_id): Id,
+    Id(monitor_id): Id<MonitorId>,
     Params(query): Params<MomentQuery>,
 ) -> Result<Json<types::MomentExplanation>, Problem> {
     let organisation_id = caller.organisation;
@@ -70,7 +71,7 @@ pub(super) async fn explain(
     let mut replay = Replay::new(&history, ReplayPolicy::AsThen);
     replay.go_through(at);
     let days = api.shared.settings().retention.results_days;
-    let forgotten = now - at > i64::from(days) * 86_400_000;
+    let forgotten = now - at > TimeDelta::from_days(i64::from(days));
     // No region checked a job.
     let is_job = replay.spec().is_some_and(|spec| spec.kind == Kind::Heartbeat);
     let forgotten = forgotten || is_job;
@@ -96,13 +97,13 @@ pub(super) async fn explain(
     };
     Ok(Json(types::MomentExplanation {
         summary: deleted.unwrap_or_else(|| summary(&history, &replay, evaluation, &then, at)),
-        at: Timestamp(at),
+        at: ApiTimestamp::from(at),
         source: match (stored, forgotten) {
             (Some(_), _) => ExplanationSource::Stored.into(),
             (None, false) => ExplanationSource::Rebuilt.into(),
             (None, true) => ExplanationSource::Forgotten.into(),
         },
-        decided_at: then.decided.as_ref().map(|(at, _)| Timestamp(*at)),
+        decided_at: then.decided.as_ref().map(|(at, _)| ApiTimestamp::from(*at)),
         rebuilt_from,
         corrected: corrected.map(|(correction, at)| correction.sentence(at)),
         unknown,
@@ -124,10 +125,14 @@ pub(super) async fn explain(
     }))
 }
 
-fn moment(text: Option<&str>, now: i64) -> Result<i64, Problem> {
+fn moment(text: Option<&str>, now: Timestamp) -> Result<Timestamp, Problem> {
     let Some(text) = text else { return Ok(now) };
     let at = timestamp::parse(text).ok_or_else(|| Problem::field("at", timestamp::RULE))?;
-    if at > now { Err(Problem::field("at", "must not be in the future")) } else { Ok(at) }
+    if at > now.as_millis() {
+        Err(Problem::field("at", "must not be in the future"))
+    } else {
+        Ok(Timestamp::from_millis(at))
+    }
 }
 
 async fn checks(
@@ -147,10 +152,10 @@ async fn checks(
 /// The silence or maintenance window that suppressed notifications of the monitor at `at`.
 async fn hold(
     tx: &mut Tx,
-    organisation_id: Uuid,
+    organisation_id: OrganisationId,
     replay: &Replay<'_>,
     evaluation: Option<&Evaluation>,
-    at: i64,
+    at: Timestamp,
 ) -> Result<Option<types::MomentSuppression>, StoreError> {
     let (Some(spec), Some(evaluation)) = (replay.spec(), evaluation) else { return Ok(None) };
     let suppressions = suppressions::active_then(tx, organisation_id, at).await?;
@@ -166,9 +171,9 @@ async fn hold(
     let hold = matching_suppression(&suppressions, &facts, at);
     Ok(hold.map(|hold| types::MomentSuppression {
         kind: hold.kind.as_str().to_owned(),
-        id: hold.id,
+        id: hold.id.as_uuid(),
         name: hold.name,
-        until: Timestamp(hold.until),
+        until: ApiTimestamp::from(hold.until),
     }))
 }
 
@@ -177,7 +182,7 @@ fn summary(
     replay: &Replay<'_>,
     evaluation: Option<&Evaluation>,
     then: &Then,
-    at: i64,
+    at: Timestamp,
 ) -> String {
     let named = history.revisions.iter().rfind(|revision| revision.created_at <= at);
     let name = named.map_or("the monitor", |revision| &revision.spec.name);
@@ -185,12 +190,12 @@ fn summary(
     why_at(&At { name, spec, evaluation, seats, notified: then.told() })
 }
 
-fn monitor(id: Uuid, history: &History, at: i64) -> types::MomentMonitor {
+fn monitor(id: MonitorId, history: &History, at: Timestamp) -> types::MomentMonitor {
     let revision = history.in_force(at);
     let spec: Option<&MonitorSpec> = revision.map(|revision| &revision.spec);
     let last = history.revisions.last().map(|revision| revision.spec.name.clone());
     types::MomentMonitor {
-        id,
+        id: id.as_uuid(),
         name: spec.map(|spec| spec.name.clone()).or(last).unwrap_or_default(),
         revision: revision.map(|revision| revision.number),
         enabled: spec.is_some_and(|spec| spec.enabled),
@@ -207,10 +212,10 @@ fn seats(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
             types::MomentRegion {
                 region: seat.region.clone(),
                 agent_id: holder.map(str::to_owned),
-                complete_through: through.map(Timestamp),
+                complete_through: through.map(ApiTimestamp::from),
                 failures: row.map_or(0, |row| row.failures),
                 successes: row.map_or(0, |row| row.successes),
-                streak_began: row.and_then(|row| row.streak_began).map(Timestamp),
+                streak_began: row.and_then(|row| row.streak_began).map(ApiTimestamp::from),
             }
         })
         .collect()

@@ -7,6 +7,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, Verdict};
 use hyperverge_control_core::explain::{NotificationState, asked};
 use hyperverge_control_core::paging::Plan;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::utc;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channels::Channel;
@@ -24,7 +25,7 @@ const EVENTS: i64 = 200;
 pub(super) struct Then {
     pub(super) incident: Option<Incident>,
     /// The newest decision that was based on the state of regions, and its time.
-    pub(super) decided: Option<(i64, Evaluation)>,
+    pub(super) decided: Option<(Timestamp, Evaluation)>,
     pub(super) intents: Vec<StoredIntent>,
     pub(super) group: Option<types::ExplainedGroup>,
     pub(super) deliveries: Vec<IncidentDelivery>,
@@ -84,7 +85,7 @@ fn was_told(
     events: &[Event],
     intents: &[StoredIntent],
     (told, channels, group): (&[IncidentDelivery], &[Channel], Option<&types::ExplainedGroup>),
-    at: i64,
+    at: Timestamp,
 ) -> Was {
     let queued = || told.iter().filter(|one| tells_the_beginning(&one.delivery.notice));
     let began = || queued().filter(|one| one.delivery.was_accepted_by(at));
@@ -113,7 +114,7 @@ fn was_told(
 }
 
 /// Why a delivery had not notified anybody by `at`.
-fn not_accepted(delivery: &Delivery, channels: &[Channel], at: i64) -> Was {
+fn not_accepted(delivery: &Delivery, channels: &[Channel], at: Timestamp) -> Was {
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     let name = channel.map_or("a deleted channel", |channel| &channel.name);
     let error = delivery.last_error.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
@@ -128,7 +129,7 @@ fn not_accepted(delivery: &Delivery, channels: &[Channel], at: i64) -> Was {
 pub(super) fn waiting(
     intents: &[StoredIntent],
     verdict: Verdict,
-    at: i64,
+    at: Timestamp,
 ) -> Option<&StoredIntent> {
     let waits = intents.iter().filter(|intent| intent.settled_at.is_none_or(|when| when > at));
     let counts = waits.filter(|intent| !intent.quiet || verdict != Verdict::Up);
@@ -136,7 +137,7 @@ pub(super) fn waiting(
 }
 
 /// Why this notification had not been sent by `at`.
-fn why_it_waits(intent: &StoredIntent, events: &[Event], at: i64) -> String {
+fn why_it_waits(intent: &StoredIntent, events: &[Event], at: Timestamp) -> String {
     let held = events.iter().rev().find_map(|event| held_by(event, intent.event_number));
     match (held, &intent.suppression_reason) {
         (Some(why), _) => why,
@@ -158,7 +159,7 @@ fn held_by(event: &Event, number: i64) -> Option<String> {
     plan.suppressions.into_iter().find(|hold| hold.events.contains(&number)).map(|hold| hold.why)
 }
 
-fn why_nobody(events: &[Event], intents: &[StoredIntent], at: i64) -> String {
+fn why_nobody(events: &[Event], intents: &[StoredIntent], at: Timestamp) -> String {
     let by_then = |intent: &&StoredIntent| intent.settled_at.is_some_and(|when| when <= at);
     let newest = intents.iter().rev().filter(|intent| intent.kind != "resolved").find(by_then);
     let outcome = newest.and_then(|intent| intent.outcome.clone());
@@ -172,9 +173,9 @@ fn why_nobody(events: &[Event], intents: &[StoredIntent], at: i64) -> String {
 
 /// The summary for a time whose notifications and revisions retention may have deleted. Without it,
 /// an explanation would say that nobody was notified.
-pub(super) fn beyond_retention(api: &Api, at: i64, now: i64) -> Option<String> {
+pub(super) fn beyond_retention(api: &Api, at: Timestamp, now: Timestamp) -> Option<String> {
     let days = api.shared.settings().retention.history_days();
-    (now - at > i64::from(days) * 86_400_000).then(|| {
+    (now - at > TimeDelta::from_days(i64::from(days))).then(|| {
         format!(
             "Notifications and former settings are deleted after {days} days. \
             The timeline of an incident still names the channels."

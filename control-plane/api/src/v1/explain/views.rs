@@ -1,10 +1,11 @@
 //! The parts that both explanations have: states of regions, checks and notifications.
 
-use crate::Timestamp;
+use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::Evaluation;
 use hyperverge_control_core::explain::{Vote, votes};
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::history::{self, Check, IncidentDelivery, StoredIntent};
 
@@ -12,7 +13,7 @@ pub(super) fn vote_count(evaluation: &Evaluation) -> types::VoteCount {
     types::VoteCount {
         verdict: evaluation.verdict.into(),
         scope: evaluation.scope.map(Into::into),
-        since: evaluation.since.map(Timestamp),
+        since: evaluation.since.map(ApiTimestamp::from),
         seats: evaluation.seats,
         needed: evaluation.needed,
         down: evaluation.down,
@@ -28,7 +29,7 @@ fn vote(vote: Vote) -> types::Vote {
     types::Vote {
         region: vote.region,
         state: vote.state.into(),
-        since: vote.since.map(Timestamp),
+        since: vote.since.map(ApiTimestamp::from),
         reason: vote.reason,
         message: vote.message,
         cast: vote.cast,
@@ -44,10 +45,10 @@ impl FromStored<Check> for types::ExplainedCheck {
             revision: check.revision,
             slot: check.slot,
             burst_index: check.burst_index,
-            due_at: Timestamp(check.due_us / 1_000),
-            started_at: Timestamp(check.started_us / 1_000),
-            ended_at: Timestamp(check.ended_us / 1_000),
-            received_at: Timestamp(check.received_at),
+            due_at: ApiTimestamp::from(check.due_us.to_millis()),
+            started_at: ApiTimestamp::from(check.started_us.to_millis()),
+            ended_at: ApiTimestamp::from(check.ended_us.to_millis()),
+            received_at: ApiTimestamp::from(check.received_at),
             outcome: history::outcome(check.outcome).into(),
             reason: check.reason,
             message: check.message,
@@ -61,9 +62,9 @@ impl FromStored<StoredIntent> for types::PlannedNotification {
             event: intent.event_number,
             kind: intent.kind,
             quiet: intent.quiet,
-            due_at: Timestamp(intent.due_at),
+            due_at: ApiTimestamp::from(intent.due_at),
             held: intent.suppression_reason,
-            settled_at: intent.settled_at.map(Timestamp),
+            settled_at: intent.settled_at.map(ApiTimestamp::from),
             outcome: intent.outcome,
         }
     }
@@ -76,19 +77,19 @@ pub(super) fn delivery(
     let IncidentDelivery { delivery, through, quiet, .. } = telling;
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     types::ExplainedDelivery {
-        id: delivery.id,
-        through,
+        id: delivery.id.as_uuid(),
+        through: through.map(IncidentId::as_uuid),
         event: delivery.notice.event_number,
         kind: delivery.notice.kind.as_str().to_owned(),
         quiet,
-        channel_id: delivery.channel_id,
+        channel_id: delivery.channel_id.as_uuid(),
         channel: channel.map(|channel| channel.name.clone()),
         recipient: delivery.recipient,
         state: delivery.state.to_string(),
         attempts: delivery.attempts,
         last_error: delivery.last_error,
         may_have_arrived: delivery.outcome_unknown,
-        created_at: Timestamp(delivery.created_at),
-        settled_at: delivery.settled_at.map(Timestamp),
+        created_at: ApiTimestamp::from(delivery.created_at),
+        settled_at: delivery.settled_at.map(ApiTimestamp::from),
     }
 }

@@ -7,6 +7,7 @@ use crate::limits;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_control_core::ids::GroupId;
 use hyperverge_control_store::groups;
 
 /// Returns a group with its members.
@@ -16,7 +17,7 @@ use hyperverge_control_store::groups;
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<GroupId>,
 ) -> Result<Json<GroupView>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;

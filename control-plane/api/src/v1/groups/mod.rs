@@ -4,8 +4,9 @@ mod get;
 mod list;
 
 use super::incidents::{group_cause, subject};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{GroupId, OrganisationId};
 use hyperverge_control_core::paging::GroupState;
 use hyperverge_control_store::groups::{self, Size, StoredGroup};
 use hyperverge_control_store::incidents::{self, Incident};
@@ -30,8 +31,8 @@ struct GroupView {
     summary: String,
     /// `open` until the last member resolves, then `resolved`.
     state: GroupState,
-    opened_at: Timestamp,
-    resolved_at: Option<Timestamp>,
+    opened_at: ApiTimestamp,
+    resolved_at: Option<ApiTimestamp>,
     /// The id of the incident whose notifications cover the group.
     lead: Uuid,
     /// Whether a receiver has accepted a notification of the group.
@@ -48,16 +49,16 @@ struct GroupView {
 /// Converts groups to answers, each with at most `most` of its members.
 async fn views(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     groups: Vec<StoredGroup>,
     most: i64,
 ) -> Result<Vec<GroupView>, Problem> {
-    let ids: Vec<Uuid> = groups.iter().map(|group| group.id).collect();
+    let ids: Vec<GroupId> = groups.iter().map(|group| group.id).collect();
     if ids.is_empty() {
         return Ok(Vec::new());
     }
     let sizes = groups::sizes(tx, organisation, ids.clone()).await?;
-    let mut members: BTreeMap<Uuid, Vec<types::GroupMember>> = BTreeMap::new();
+    let mut members: BTreeMap<GroupId, Vec<types::GroupMember>> = BTreeMap::new();
     for incident in incidents::of_groups(tx, organisation, ids, most).await? {
         if let Some(group) = incident.group_id {
             members.entry(group).or_default().push(member(incident));
@@ -77,13 +78,13 @@ async fn views(
 impl GroupView {
     fn new(group: StoredGroup, size: Size, members: Vec<types::GroupMember>) -> Self {
         Self {
-            id: group.id,
+            id: group.id.as_uuid(),
             state: group.state(),
             cause: group_cause(group.cause),
             summary: group.summary,
-            opened_at: Timestamp(group.opened_at),
-            resolved_at: group.resolved_at.map(Timestamp),
-            lead: group.lead_incident_id,
+            opened_at: ApiTimestamp::from(group.opened_at),
+            resolved_at: group.resolved_at.map(ApiTimestamp::from),
+            lead: group.lead_incident_id.as_uuid(),
             paged: group.paged,
             member_count: size.members,
             unresolved_count: size.failing,
@@ -94,15 +95,15 @@ impl GroupView {
 
 pub(super) fn member(incident: Incident) -> types::GroupMember {
     types::GroupMember {
-        id: incident.id,
+        id: incident.id.as_uuid(),
         end: incident.details.end.map(Into::into),
         state: incident.state.into(),
         verdict: incident.verdict.into(),
         scope: incident.scope.into(),
         severity: incident.severity.into(),
-        started_at: Timestamp(incident.started_at),
-        resolved_at: incident.resolved_at.map(Timestamp),
-        recovered_at: incident.recovered_at.or(incident.resolved_at).map(Timestamp),
+        started_at: ApiTimestamp::from(incident.started_at),
+        resolved_at: incident.resolved_at.map(ApiTimestamp::from),
+        recovered_at: incident.recovered_at.or(incident.resolved_at).map(ApiTimestamp::from),
         subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
     }
 }

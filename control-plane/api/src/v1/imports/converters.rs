@@ -3,6 +3,7 @@
 use super::{ImportRequest, Refusal};
 use crate::Problem;
 use crate::limits::{IMPORT_PROCESSES, IMPORT_RESULT_BYTES, IMPORT_TIME};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_import::upload::TOO_LARGE;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -14,7 +15,6 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 use tokio::sync::Semaphore;
-use uuid::Uuid;
 
 type Conversion = Result<Box<RawValue>, Refusal>;
 
@@ -22,7 +22,7 @@ type Conversion = Result<Box<RawValue>, Refusal>;
 #[derive(Debug)]
 pub(crate) struct Converters {
     places: Semaphore,
-    turns: Mutex<BTreeMap<Uuid, Weak<Semaphore>>>,
+    turns: Mutex<BTreeMap<OrganisationId, Weak<Semaphore>>>,
 }
 
 impl Default for Converters {
@@ -35,7 +35,7 @@ impl Converters {
     pub(super) async fn run(
         &self,
         program: &Path,
-        organisation: Uuid,
+        organisation: OrganisationId,
         request: ImportRequest,
     ) -> Result<Conversion, Problem> {
         let input = serde_json::to_vec(&request).map_err(Problem::internal)?;
@@ -49,7 +49,7 @@ impl Converters {
         Ok(done.unwrap_or_else(|| Err(too_large())))
     }
 
-    fn turn_of(&self, organisation: Uuid) -> Arc<Semaphore> {
+    fn turn_of(&self, organisation: OrganisationId) -> Arc<Semaphore> {
         let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
         turns.retain(|_, turn| turn.strong_count() > 0);
         turns.get(&organisation).and_then(Weak::upgrade).unwrap_or_else(|| {

@@ -7,10 +7,10 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, audit};
-use uuid::Uuid;
 
 /// Acknowledges an incident, which shows others that you take care of it. Reminders and
 /// escalation stop. The first acknowledgement stays until it is undone. Acknowledging the incident that a group's
@@ -22,7 +22,7 @@ use uuid::Uuid;
 pub(super) async fn acknowledge(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<types::Incident>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
@@ -44,7 +44,7 @@ pub(super) async fn acknowledge(
 pub(super) async fn unacknowledge(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<types::Incident>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
@@ -61,7 +61,11 @@ pub(super) async fn unacknowledge(
 }
 
 /// The incident, if it or a member of the group that it leads is open.
-async fn unresolved(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Incident, Problem> {
+async fn unresolved(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: IncidentId,
+) -> Result<Incident, Problem> {
     let incident = incidents::get(tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;

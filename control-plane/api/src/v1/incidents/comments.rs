@@ -6,11 +6,12 @@ use crate::create::{Begun, Create, CreateRequest};
 use crate::input::{Id, JsonBody, Params};
 use crate::limits;
 use crate::page::{Page, PageQuery, Paged};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
 use hyperverge_control_core::auditable;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::comments::{self, Comment};
 use hyperverge_control_store::incidents;
 use serde::Serialize;
@@ -22,7 +23,7 @@ pub(super) struct CommentView {
     /// The number of its event in the timeline.
     number: i64,
     author: types::Person,
-    at: Timestamp,
+    at: ApiTimestamp,
     text: String,
 }
 
@@ -36,7 +37,7 @@ auditable!(CommentView { number, author, at, text });
 pub(super) async fn comment(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -65,7 +66,7 @@ pub(super) async fn comment(
 pub(super) async fn comments(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<CommentView>, Problem> {
     let (organisation, after, rows) = (caller.organisation, query.after_number()?, query.rows()?);
@@ -85,7 +86,7 @@ impl CommentView {
         Self {
             number: comment.number,
             author: people.person(comment.author_id),
-            at: Timestamp(comment.created_at),
+            at: ApiTimestamp::from(comment.created_at),
             text: comment.text,
         }
     }

@@ -8,9 +8,9 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::IncidentEvidence;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, results};
-use uuid::Uuid;
 
 /// Returns a failed check of the incident with its answer, and a successful check to compare it
 /// with.
@@ -20,7 +20,7 @@ use uuid::Uuid;
 pub(super) async fn evidence(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<IncidentEvidence>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let incident = incidents::get(&mut tx, caller.organisation, id).await?;
@@ -30,7 +30,7 @@ pub(super) async fn evidence(
 
 pub(super) async fn view(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incident: &Incident,
 ) -> Result<IncidentEvidence, Problem> {
     let found = results::evidence(tx, organisation, incident).await?;

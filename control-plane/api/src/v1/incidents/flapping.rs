@@ -3,16 +3,16 @@
 use super::view;
 use crate::caller::Editor;
 use crate::input::Id;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{StoreError, Tx, audit, monitors, states};
 use hyperverge_protocol::monitor::Flap;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Resolves a flapping incident now, without waiting for the monitor's `settle`. Checks must show
 /// that the monitor has recovered. The incident ends at that recovery, and its channels are notified.
@@ -23,7 +23,7 @@ use uuid::Uuid;
 pub(super) async fn resolve(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<types::Incident>, Problem> {
     let (organisation, unknown) = (caller.organisation, || Problem::not_found("incident"));
     let mut tx = api.shared.store.begin().await?;
@@ -47,11 +47,11 @@ pub(super) async fn resolve(
 /// The waits of those incidents that flap, by incident.
 pub(super) async fn of(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incidents: &[Incident],
-) -> Result<BTreeMap<Uuid, types::Flapping>, StoreError> {
+) -> Result<BTreeMap<IncidentId, types::Flapping>, StoreError> {
     let flapping = incidents.iter().filter(|it| it.flaps && it.resolved_at.is_none());
-    let ids: Vec<Uuid> = flapping.clone().filter_map(Incident::monitor_id).collect();
+    let ids: Vec<MonitorId> = flapping.clone().filter_map(Incident::monitor_id).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -61,7 +61,7 @@ pub(super) async fn of(
     let wait = |incident: &Incident| {
         let monitor_id = incident.monitor_id()?;
         let Flap { changes, within, settle } = specs.get(&monitor_id)?.policy.flap;
-        let resolves_at = states.get(&monitor_id)?.settle_until.map(Timestamp);
+        let resolves_at = states.get(&monitor_id)?.settle_until.map(ApiTimestamp::from);
         // A warning rests while an outage of its monitor is open.
         let rests =
             open.iter().any(|it| it.subject_id == incident.subject_id && it.track > incident.track);

@@ -3,10 +3,11 @@
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
 use crate::input::Id;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::suppression::ActiveSuppression;
 use hyperverge_control_core::paging::{FORECAST_MS, FollowUp, RecipientResolver, forecast};
 use hyperverge_control_services::alerts::load_alerts;
@@ -19,7 +20,7 @@ use hyperverge_control_services::alerts::load_alerts;
 pub(super) async fn follow_ups(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<types::IncidentFollowUps>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
@@ -50,7 +51,7 @@ fn view(follow_up: FollowUp, recipients: &RecipientResolver) -> types::FollowUp 
     channels.sort_by_key(|channel| &channel.name);
     let disabled = channels.iter().filter(|channel| channel.is_disabled);
     types::FollowUp {
-        at: Timestamp(at),
+        at: ApiTimestamp::from(at),
         channels: channels.iter().map(|channel| channel.name.clone()).collect(),
         disabled_channels: disabled.map(|channel| channel.name.clone()).collect(),
         route,
@@ -60,6 +61,11 @@ fn view(follow_up: FollowUp, recipients: &RecipientResolver) -> types::FollowUp 
 
 impl FromStored<ActiveSuppression> for types::ActiveSuppression {
     fn from_stored(ActiveSuppression { until, kind, id, name }: ActiveSuppression) -> Self {
-        Self { kind: kind.as_str().to_owned(), id, name, until: Timestamp(until) }
+        Self {
+            kind: kind.as_str().to_owned(),
+            id: id.as_uuid(),
+            name,
+            until: ApiTimestamp::from(until),
+        }
     }
 }

@@ -8,6 +8,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::{incidents, traces};
 
 /// Returns an incident, with the routes that its regions have traced.
@@ -17,7 +18,7 @@ use hyperverge_control_store::{incidents, traces};
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<types::Incident>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let incident = incidents::get(&mut tx, caller.organisation, id)

@@ -3,28 +3,29 @@
 use crate::caller::Viewer;
 use crate::input::Id;
 use crate::limits::{LANE_RESULTS, POST_MORTEM_EVENTS};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::correlation::{RegionState, Thresholds, Verdict};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::series::{LaneSpan, lane};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::results::{self, Direction};
 use hyperverge_control_store::{Tx, history, monitors, series};
 use serde::Serialize;
-use uuid::Uuid;
 
 /// How much time is shown before the beginning and after the end, in milliseconds.
-const MARGIN_MS: i64 = 300_000;
+const MARGIN_MS: TimeDelta = TimeDelta::from_mins(5);
 
 /// The states of all regions during an incident, on one time axis.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = IncidentLanes)]
 pub(super) struct LanesView {
-    from: Timestamp,
-    to: Timestamp,
+    from: ApiTimestamp,
+    to: ApiTimestamp,
     /// The regions, sorted by name. Empty for incidents that are not about a monitor.
     regions: Vec<LaneView>,
     /// The events of the incident, the oldest first.
@@ -43,8 +44,8 @@ struct LaneView {
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = IncidentLaneSpan)]
 struct LaneSpanView {
-    from: Timestamp,
-    to: Timestamp,
+    from: ApiTimestamp,
+    to: ApiTimestamp,
     /// `up`, `degraded`, `down`, or `unknown` without results.
     state: RegionState,
     reason: Option<String>,
@@ -55,7 +56,7 @@ struct LaneSpanView {
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = IncidentMark)]
 struct MarkView {
-    at: Timestamp,
+    at: ApiTimestamp,
     /// `quorum` (enough regions failed), `notified` (a notification arrived), `acknowledged` or
     /// `resolved`.
     kind: &'static str,
@@ -70,7 +71,7 @@ struct MarkView {
 pub(super) async fn lanes(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Json<LanesView>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
@@ -85,21 +86,27 @@ pub(super) async fn lanes(
         None => Vec::new(),
     };
     let marks = marks(&mut tx, organisation, &incident, to).await?;
-    Ok(Json(LanesView { from: Timestamp(from), to: Timestamp(to), regions, marks }))
+    Ok(Json(LanesView {
+        from: ApiTimestamp::from(from),
+        to: ApiTimestamp::from(to),
+        regions,
+        marks,
+    }))
 }
 
 async fn regions(
     tx: &mut Tx,
-    organisation: Uuid,
-    monitor_id: Uuid,
-    (from, to): (i64, i64),
+    organisation: OrganisationId,
+    monitor_id: MonitorId,
+    (from, to): (Timestamp, Timestamp),
 ) -> Result<Vec<LaneView>, Problem> {
     let specs = monitors::newest_specs(tx, organisation, vec![monitor_id]).await?;
-    let gap_ms = specs.get(&monitor_id).map_or(0, |spec| Thresholds::of(spec).stale_after_ms);
+    let gap_ms =
+        specs.get(&monitor_id).map_or(TimeDelta::ZERO, |spec| Thresholds::of(spec).stale_after_ms);
     let mut regions = Vec::new();
     for series in series::of_monitor(tx, organisation, monitor_id, None).await? {
         // The state at the beginning comes from the check before it.
-        let range = (from - gap_ms) * 1_000..=to * 1_000;
+        let range = (from - gap_ms).to_micros()..=to.to_micros();
         let checks =
             results::span(tx, &series, range, Direction::OldestFirst, LANE_RESULTS).await?;
         if !checks.is_empty() {
@@ -112,9 +119,9 @@ async fn regions(
 
 async fn marks(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incident: &Incident,
-    until: i64,
+    until: Timestamp,
 ) -> Result<Vec<MarkView>, Problem> {
     let events = incidents::timeline(tx, organisation, incident.id, 0, POST_MORTEM_EVENTS).await?;
     let first = |is: &dyn Fn(&Event) -> bool| events.iter().find(|event| is(event));
@@ -123,7 +130,7 @@ async fn marks(
     // Earlier acknowledgements were undone.
     let acknowledged = events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
     let mark = |kind, event: Option<&Event>| {
-        event.map(|event| MarkView { at: Timestamp(event.at), kind, event: event.number })
+        event.map(|event| MarkView { at: ApiTimestamp::from(event.at), kind, event: event.number })
     };
     let mut marks: Vec<MarkView> = [
         mark("quorum", quorum),
@@ -145,7 +152,7 @@ async fn marks(
         };
         let is_marked = |mark: &MarkView| (mark.kind, mark.event) == ("notified", event);
         if let Some(at) = arrived.filter(|_| !marks.iter().any(is_marked)) {
-            marks.push(MarkView { at: Timestamp(at), kind: "notified", event });
+            marks.push(MarkView { at: ApiTimestamp::from(at), kind: "notified", event });
         }
     }
     marks.sort_by_key(|mark| mark.at);
@@ -155,8 +162,8 @@ async fn marks(
 impl From<LaneSpan> for LaneSpanView {
     fn from(span: LaneSpan) -> Self {
         Self {
-            from: Timestamp(span.from),
-            to: Timestamp(span.to),
+            from: ApiTimestamp::from(span.from),
+            to: ApiTimestamp::from(span.to),
             state: span.state,
             reason: span.reason,
             message: span.message,

@@ -5,11 +5,13 @@ use crate::caller::Viewer;
 use crate::input::Params;
 use crate::page::{Page, PageQuery, Paged};
 use crate::v1::named;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::GroupId;
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, Filter};
 use serde::Deserialize;
 use std::str::FromStr;
@@ -84,7 +86,7 @@ fn filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
         )?,
         scope: word("scope", query.scope.as_deref(), "must be local, regional or global")?,
         severity: word("severity", query.severity.as_deref(), "must be critical, warning or info")?,
-        group: query.group,
+        group: query.group.map(GroupId::from_uuid),
         since: time("since", query.since.as_deref())?,
         until: time("until", query.until.as_deref())?,
     })
@@ -94,7 +96,7 @@ fn word<T: FromStr>(field: &str, text: Option<&str>, rule: &str) -> Result<Optio
     text.map(|text| text.parse().map_err(|_| Problem::field(field, rule))).transpose()
 }
 
-fn time(field: &str, text: Option<&str>) -> Result<Option<i64>, Problem> {
-    let read = |text: &str| text.parse::<Timestamp>().map(|time| time.0);
+fn time(field: &str, text: Option<&str>) -> Result<Option<Timestamp>, Problem> {
+    let read = |text: &str| text.parse::<ApiTimestamp>().map(Timestamp::from);
     text.map(|text| read(text).map_err(|rule| Problem::field(field, rule))).transpose()
 }

@@ -12,8 +12,9 @@ mod people;
 mod post_mortem;
 mod timeline;
 
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{GroupId, OrganisationId};
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::paging::{Cause, Reception};
 use hyperverge_control_core::subject::SubjectKind;
@@ -24,7 +25,6 @@ use people::People;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -50,7 +50,7 @@ pub(super) fn group_cause(cause: Cause) -> types::GroupCause {
 
 fn group_reference(group: StoredGroup) -> types::GroupReference {
     types::GroupReference {
-        id: group.id,
+        id: group.id.as_uuid(),
         state: group.state().into(),
         cause: group_cause(group.cause),
         summary: group.summary,
@@ -60,12 +60,13 @@ fn group_reference(group: StoredGroup) -> types::GroupReference {
 /// Converts incidents to answers, with their people and groups.
 async fn views(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incidents: Vec<Incident>,
 ) -> Result<Vec<types::Incident>, Problem> {
     let handlers = incidents.iter().filter_map(|incident| incident.acknowledged_by);
     let people = People::of(tx, organisation, handlers).await?;
-    let named: BTreeSet<Uuid> = incidents.iter().filter_map(|incident| incident.group_id).collect();
+    let named: BTreeSet<GroupId> =
+        incidents.iter().filter_map(|incident| incident.group_id).collect();
     let groups = match named.is_empty() {
         true => Vec::new(),
         false => groups::some(tx, organisation, named.into_iter().collect()).await?,
@@ -88,7 +89,7 @@ async fn views(
 /// Converts an incident to an answer.
 pub(super) async fn view(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incident: Incident,
 ) -> Result<types::Incident, Problem> {
     let mut views = views(tx, organisation, vec![incident]).await?;
@@ -102,9 +103,9 @@ fn incident_view(
     notified: bool,
 ) -> types::Incident {
     types::Incident {
-        recovered_at: incident.ended_at().map(Timestamp),
+        recovered_at: incident.ended_at().map(ApiTimestamp::from),
         end: incident.details.end.map(Into::into),
-        id: incident.id,
+        id: incident.id.as_uuid(),
         state: incident.state.into(),
         verdict: incident.verdict.into(),
         scope: incident.scope.into(),
@@ -112,10 +113,10 @@ fn incident_view(
         subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
         summary: incident.summary,
         regions: incident.regions.into_iter().map(region).collect(),
-        started_at: Timestamp(incident.started_at),
-        opened_at: Timestamp(incident.opened_at),
-        resolved_at: incident.resolved_at.map(Timestamp),
-        acknowledged_at: incident.acknowledged_at.map(Timestamp),
+        started_at: ApiTimestamp::from(incident.started_at),
+        opened_at: ApiTimestamp::from(incident.opened_at),
+        resolved_at: incident.resolved_at.map(ApiTimestamp::from),
+        acknowledged_at: incident.acknowledged_at.map(ApiTimestamp::from),
         acknowledged_by: incident
             .acknowledged_by
             .map(|id| types::Person { name: incident.acknowledged_as, ..people.person(id) }),
@@ -133,7 +134,7 @@ fn region(region: NoticeRegion) -> types::IncidentRegion {
     types::IncidentRegion {
         region: region.region,
         state: region.state,
-        since: region.since_ms.map(Timestamp),
+        since: region.since_ms.map(ApiTimestamp::from),
         reason: region.reason,
         message: region.message,
     }

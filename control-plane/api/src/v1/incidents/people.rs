@@ -2,22 +2,22 @@
 
 use crate::Problem;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_store::{Tx, users};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// The e-mail addresses of people, by id.
 #[derive(Debug, Default)]
-pub(super) struct People(BTreeMap<Uuid, String>);
+pub(super) struct People(BTreeMap<UserId, String>);
 
 impl People {
     /// Reads the addresses of these people.
     pub(super) async fn of(
         tx: &mut Tx,
-        organisation: Uuid,
-        ids: impl IntoIterator<Item = Uuid>,
+        organisation: OrganisationId,
+        ids: impl IntoIterator<Item = UserId>,
     ) -> Result<Self, Problem> {
-        let mut ids: Vec<Uuid> = ids.into_iter().collect();
+        let mut ids: Vec<UserId> = ids.into_iter().collect();
         ids.sort_unstable();
         ids.dedup();
         if ids.is_empty() {
@@ -27,12 +27,12 @@ impl People {
     }
 
     /// The person for an answer.
-    pub(super) fn person(&self, id: Uuid) -> types::Person {
-        types::Person { id, email: self.0.get(&id).cloned(), name: None }
+    pub(super) fn person(&self, id: UserId) -> types::Person {
+        types::Person { id: id.as_uuid(), email: self.0.get(&id).cloned(), name: None }
     }
 
     /// The name of the person in a text.
-    pub(super) fn name(&self, id: Uuid) -> String {
+    pub(super) fn name(&self, id: UserId) -> String {
         self.0.get(&id).cloned().unwrap_or_else(|| "a removed person".to_owned())
     }
 }

@@ -9,15 +9,16 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::CONTENT_TYPE;
 use hyperverge_control_core::correlation::RegionView;
+use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::in_words;
 use hyperverge_control_core::post_mortem::{
     self, Comment, DeliveryRecord, Group, Member, Record, compose,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::history::{self, IncidentDelivery};
 use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::{Tx, channels, comments, deliveries, groups, notices};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// Returns a post-mortem as Markdown, with the summary, impact, timeline, notifications and
 /// comments. You add the root cause and the action items.
@@ -27,7 +28,7 @@ use uuid::Uuid;
 pub(super) async fn post_mortem(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
 ) -> Result<Response, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
@@ -40,7 +41,11 @@ pub(super) async fn post_mortem(
     Ok(([(CONTENT_TYPE, "text/markdown; charset=utf-8")], markdown).into_response())
 }
 
-async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<Record, Problem> {
+async fn record(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    incident: Incident,
+) -> Result<Record, Problem> {
     let id = incident.id;
     let mut cut = Vec::new();
     let limit = limits::POST_MORTEM_EVENTS;
@@ -97,8 +102,8 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
 
 async fn shared_cause(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: GroupId,
     cut: &mut Vec<&'static str>,
 ) -> Result<Option<Group>, Problem> {
     let Some(group) = groups::get(tx, organisation, id).await? else { return Ok(None) };
@@ -140,17 +145,18 @@ fn regions(evidence: &serde_json::Value) -> Vec<RegionView> {
 
 async fn deliveries(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     incident: &Incident,
     events: &[Event],
     cut: &mut Vec<&'static str>,
 ) -> Result<Vec<DeliveryRecord>, Problem> {
     let over = incident.resolved_at;
-    let made = history::incident_deliveries(tx, organisation, incident.id, over, i64::MAX).await?;
+    let made =
+        history::incident_deliveries(tx, organisation, incident.id, over, Timestamp::MAX).await?;
     if made.len() >= usize::try_from(deliveries::OF_INCIDENT).unwrap_or(usize::MAX) {
         cut.push("notices");
     }
-    let mut names: BTreeMap<Uuid, String> = BTreeMap::new();
+    let mut names: BTreeMap<ChannelId, String> = BTreeMap::new();
     for id in made.iter().map(|one| one.delivery.channel_id).collect::<BTreeSet<_>>() {
         let channel = channels::get(tx, organisation, id).await?;
         names.extend(channel.map(|channel| (id, channel.name)));

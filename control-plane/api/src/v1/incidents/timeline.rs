@@ -4,9 +4,10 @@ use crate::caller::Viewer;
 use crate::from_stored::FromStored;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::incidents::{self, Event};
 
 /// Lists every event of an incident, the oldest first.
@@ -16,7 +17,7 @@ use hyperverge_control_store::incidents::{self, Event};
 pub(super) async fn timeline(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<IncidentId>,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::IncidentEvent>, Problem> {
     let (organisation, after, rows) = (caller.organisation, query.after_number()?, query.rows()?);
@@ -33,7 +34,7 @@ impl FromStored<Event> for types::IncidentEvent {
     fn from_stored(event: Event) -> Self {
         Self {
             number: event.number,
-            at: Timestamp(event.at),
+            at: ApiTimestamp::from(event.at),
             kind: event.kind,
             verdict: event.verdict.into(),
             scope: event.scope.into(),

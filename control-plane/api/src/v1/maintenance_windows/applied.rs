@@ -13,25 +13,28 @@ use crate::v1::suppressions::{self, Change, New, first_time};
 use crate::{Api, Problem, resource, returned};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Changes;
+use hyperverge_control_core::ids::{OrganisationId, SuppressionId};
 use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::notification::repeat::{NEVER, Repeats};
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
 use hyperverge_control_store::{Record, Tx, monitors};
 use hyperverge_protocol::json::Draft;
 use serde_json::json;
-use uuid::Uuid;
 
 pub(in crate::v1) struct MaintenanceWindows;
 
 impl Applied for MaintenanceWindows {
+    type Id = SuppressionId;
+
     async fn put(
         tx: &mut Tx,
         _: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<Uuid>,
+        present: Option<SuppressionId>,
     ) -> Result<Put, Problem> {
         let new =
             body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
@@ -49,7 +52,12 @@ impl Applied for MaintenanceWindows {
             let (id, changes) =
                 (Some(row.id()), [("state".to_owned(), json!(["active", "expired"]))]);
             suppressions::end_row::<types::MaintenanceWindow>(tx, caller, row).await?;
-            return Ok(Put { id, name, is_new: false, changes: Changes::from_iter(changes) });
+            return Ok(Put {
+                id: id.map(SuppressionId::as_uuid),
+                name,
+                is_new: false,
+                changes: Changes::from_iter(changes),
+            });
         }
         let change = match &kept {
             Some(row) => change_of_file(tx, caller.organisation, row, &body).await,
@@ -69,7 +77,11 @@ impl Applied for MaintenanceWindows {
         Ok(Put { is_new: put.is_new && other.is_none(), ..put })
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+    async fn end(
+        tx: &mut Tx,
+        caller: Caller,
+        id: SuppressionId,
+    ) -> Result<Option<String>, Problem> {
         let window = MAINTENANCE_WINDOWS.lock(tx, caller.organisation, id).await?;
         let Some(window) = window else { return Ok(None) };
         let name = window.suppression.text.clone();
@@ -80,9 +92,9 @@ impl Applied for MaintenanceWindows {
 }
 
 /// A window that ends before it begins is a mistake, and is refused later.
-pub(super) fn is_over(new: &New, now: i64) -> bool {
+pub(super) fn is_over(new: &New, now: Timestamp) -> bool {
     let last = new.repeats.as_ref().map_or(Some(new.ends_at), |repeats| repeats.until);
-    last.is_some_and(|last| last.0 <= now)
+    last.is_some_and(|last| Timestamp::from(last) <= now)
         && new.starts_at.is_none_or(|start| start.0 < new.ends_at.0)
 }
 
@@ -101,7 +113,7 @@ fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
 /// unless another monitor has taken the name.
 async fn change_of_file(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     row: &StoredSuppression,
     body: &JsonBody,
 ) -> Result<Draft<Change>, Problem> {

@@ -11,12 +11,13 @@ use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
 use crate::page::{Page, Paged};
 use crate::precondition::IfMatch;
-use crate::{Api, Problem, Timestamp, resource, returned};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, resource, returned};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
@@ -41,7 +42,7 @@ impl SuppressionView for types::MaintenanceWindow {
         &self.shared
     }
 
-    fn next_starts_at(&self) -> Option<Timestamp> {
+    fn next_starts_at(&self) -> Option<ApiTimestamp> {
         self.next_starts_at
     }
 }
@@ -51,13 +52,13 @@ impl SuppressionView for types::MaintenanceWindow {
 #[serde(deny_unknown_fields)]
 struct MaintenanceWindowChange {
     /// The new end, which must be in the future. To end the window now, use `DELETE`.
-    ends_at: Option<Timestamp>,
+    ends_at: Option<ApiTimestamp>,
     #[schema(value_type = Option<inputs::Line>)]
     name: Option<String>,
     /// Cannot change. You can leave it out.
     matchers: Option<types::Matchers>,
     /// Cannot change. You can leave it out.
-    starts_at: Option<Timestamp>,
+    starts_at: Option<ApiTimestamp>,
     /// Only `until` can change.
     repeats: Option<types::Repeats>,
 }
@@ -121,7 +122,7 @@ async fn create(
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<SuppressionId>,
 ) -> Result<Response, Problem> {
     resource::get::<types::MaintenanceWindow>(&api, caller, id).await
 }
@@ -135,7 +136,7 @@ async fn get(
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SuppressionId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -153,7 +154,7 @@ async fn patch(
 async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SuppressionId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     suppressions::end::<types::MaintenanceWindow>(&api, caller, id, &preconditions).await

@@ -10,6 +10,7 @@ use crate::{Api, Problem, resource, returned};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types::{MaintenanceWindow, NewMaintenanceWindow};
+use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_store::sources;
 
 /// Changes any field of a maintenance window. The past must stay, so with another start, other labels
@@ -22,7 +23,7 @@ use hyperverge_control_store::sources;
 pub(super) async fn replace(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SuppressionId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -40,7 +41,7 @@ pub(super) async fn replace(
         return Err(Problem::field(field, "must be in the future"));
     }
     let put = MaintenanceWindows::put(&mut tx, &api, caller, body, Some(id)).await?;
-    let successor = put.id.unwrap_or(id);
+    let successor = put.id.map_or(id, SuppressionId::from_uuid);
     sources::pass_on(&mut tx, caller.organisation, id, successor).await?;
     tx.commit().await?;
     api.shared.wake.correlator.notify_one();

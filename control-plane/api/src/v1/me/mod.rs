@@ -11,6 +11,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::ApiTokenId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::auth::methods;
 use hyperverge_control_services::auth::throttle::Origin;
@@ -40,13 +41,15 @@ async fn me(
 ) -> Result<Json<types::Account>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let name = organisations::name(&mut tx, caller.organisation).await?.unwrap_or_default();
-    let organisation = types::Organisation { id: caller.organisation, name };
+    let organisation = types::Organisation { id: caller.organisation.as_uuid(), name };
     let (whose, oidc) = ((caller.organisation, caller.user), &api.shared.settings().oidc);
     let account = accounts::get(&mut tx, whose).await?;
-    let token = api_tokens::get(&mut tx, caller.organisation, caller.user).await?;
+    let token =
+        api_tokens::get(&mut tx, caller.organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
+            .await?;
     let has_provider = methods::has_provider(&mut tx, oidc, caller.organisation).await?;
     Ok(Json(types::Account {
-        id: caller.user,
+        id: caller.user.as_uuid(),
         token: token.map(|token| token.name),
         second_factor: account.as_ref().is_some_and(|account| account.has_second_factor),
         has_password: account.as_ref().is_some_and(|account| account.has_password),

@@ -2,10 +2,11 @@
 
 use crate::caller::SignedIn;
 use crate::input::Id;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::SessionId;
 use hyperverge_control_store::login_sessions;
 use serde::Serialize;
 use uuid::Uuid;
@@ -21,9 +22,9 @@ struct Session {
     id: Uuid,
     /// The name of the browser or program, from `User-Agent`.
     client: Option<String>,
-    began_at: Timestamp,
+    began_at: ApiTimestamp,
     /// When the session was last used, to a quarter of an hour.
-    seen_at: Timestamp,
+    seen_at: ApiTimestamp,
     /// Whether this request belongs to the session.
     current: bool,
 }
@@ -39,10 +40,10 @@ pub(super) async fn list(
     let now = tx.now().await?;
     let found = login_sessions::of_user(&mut tx, caller.organisation, caller.user, now).await?;
     let session = |one: login_sessions::Standing| Session {
-        id: one.family,
+        id: one.family.as_uuid(),
         client: one.client,
-        began_at: Timestamp(one.began_at),
-        seen_at: Timestamp(one.seen_at),
+        began_at: ApiTimestamp::from(one.began_at),
+        seen_at: ApiTimestamp::from(one.seen_at),
         current: one.family == family,
     };
     Ok(Json(Sessions { items: found.into_iter().map(session).collect() }))
@@ -57,7 +58,7 @@ pub(super) async fn end_all(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let none = Uuid::nil();
+    let none = SessionId::nil();
     login_sessions::end_others(&mut tx, caller.organisation, caller.user, none, now).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
@@ -69,7 +70,7 @@ pub(super) async fn end_all(
 pub(super) async fn end(
     State(api): State<Api>,
     SignedIn { caller, .. }: SignedIn,
-    Id(id): Id,
+    Id(id): Id<SessionId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;

@@ -1,20 +1,20 @@
 //! Warns of parts of a monitor that check nothing, and if no agent of a region can run it.
 
 use hyperverge_control_core::assignment::Monitor;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_store::{StoreError, Tx, assignments};
 use hyperverge_protocol::monitor::{FEATURES, MonitorSpec};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Returns the warnings of `spec`, and a sentence for each region whose agents all lack a capability
 /// that it needs. That is no error, because the agents can be upgraded.
 pub(super) async fn warnings(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     spec: &MonitorSpec,
 ) -> Result<Vec<String>, StoreError> {
     let fleet = assignments::fleet(tx, organisation).await?;
-    let monitor = Monitor::of(Uuid::nil(), 0, spec);
+    let monitor = Monitor::of(MonitorId::nil(), 0, spec);
     let mut warnings = spec.warnings();
     for region in fleet.regions.iter().filter(|region| monitor.runs_in(region)) {
         // An agent reports its capabilities with its first heartbeat.

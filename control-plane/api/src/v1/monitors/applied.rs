@@ -7,6 +7,7 @@ use super::put::revise;
 use crate::input::JsonBody;
 use crate::v1::apply::{Applied, Put};
 use crate::{Api, Problem, returned};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::redact;
 use hyperverge_control_store::Tx;
@@ -14,7 +15,6 @@ use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 pub(in crate::v1) struct Monitors;
 
@@ -38,12 +38,14 @@ impl Monitors {
 }
 
 impl Applied for Monitors {
+    type Id = MonitorId;
+
     async fn put(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<Uuid>,
+        present: Option<MonitorId>,
     ) -> Result<Put, Problem> {
         let draft = Self::draft(&body)?;
         let name = draft.value.name.clone();
@@ -62,13 +64,23 @@ impl Applied for Monitors {
             && draft.problems.is_empty()
             && redact(&draft.value) == monitor.spec
         {
-            return Ok(Put { id, name, is_new: false, changes: Changes::new() });
+            return Ok(Put {
+                id: id.map(MonitorId::as_uuid),
+                name,
+                is_new: false,
+                changes: Changes::new(),
+            });
         }
         let revised = revise(tx, api, caller, monitor, |_| Ok(draft)).await?;
-        Ok(Put { id, name, is_new: false, changes: revised.changes.into() })
+        Ok(Put {
+            id: id.map(MonitorId::as_uuid),
+            name,
+            is_new: false,
+            changes: revised.changes.into(),
+        })
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+    async fn end(tx: &mut Tx, caller: Caller, id: MonitorId) -> Result<Option<String>, Problem> {
         let Some(monitor) = monitors::lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };

@@ -8,6 +8,7 @@ use futures_util::stream;
 use http::HeaderMap;
 use http::header::ACCEPT;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{OrganisationId, RegionId, TrialId};
 use hyperverge_control_core::results::{NewResult, seen};
 use hyperverge_control_core::trial::verdict;
 use hyperverge_control_store::results;
@@ -17,7 +18,6 @@ use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultRow;
 use prost::Message;
 use std::time::{Duration, Instant};
-use uuid::Uuid;
 
 /// The content type for JSON values on separate lines.
 pub(super) const LINES: &str = "application/x-ndjson";
@@ -35,8 +35,8 @@ pub(super) fn takes_lines(headers: &HeaderMap) -> bool {
 /// A request to the agents, and what is needed for its answer.
 pub(super) struct Asked {
     pub(super) api: Api,
-    pub(super) organisation: Uuid,
-    pub(super) id: Uuid,
+    pub(super) organisation: OrganisationId,
+    pub(super) id: TrialId,
     pub(super) quorum: Quorum,
     pub(super) trace_url: Option<String>,
     /// Regions without an agent that can check it.
@@ -123,7 +123,7 @@ pub(super) fn view(
             Some(Some((outcome, row))) => {
                 outcomes.push(outcome);
                 items.push(super::results::result_view(
-                    results::seen((Uuid::nil(), region), agent_id, row),
+                    results::seen((RegionId::nil(), region), agent_id, row),
                     trace_url,
                 ));
             }

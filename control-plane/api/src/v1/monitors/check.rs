@@ -12,13 +12,13 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::assignment;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::trial::verdict;
 use hyperverge_control_store::confirmations::{self, NewConfirmation};
 use hyperverge_control_store::{assignments, history, monitors, results};
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Checks a monitor now, once from each of its regions. The results count like all others, so a
 /// failure may open an incident.
@@ -28,7 +28,7 @@ use uuid::Uuid;
 pub(super) async fn check(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Check>, Problem> {
     let organisation = caller.organisation;
     arrived(&api, organisation, id).await?;
@@ -53,7 +53,7 @@ pub(super) async fn check(
         id: clock::new_id(),
         monitor_id: id,
         revision: monitor.revision,
-        region_id: Uuid::nil(),
+        region_id: RegionId::nil(),
         agent_id: String::new(),
         host: monitor.spec.asked_host(),
         failures: 1,
@@ -102,7 +102,7 @@ pub(super) async fn check(
 }
 
 /// Waits until the agents have a monitor that has just changed. They check only what they have.
-async fn arrived(api: &Api, organisation: Uuid, id: Uuid) -> Result<(), Problem> {
+async fn arrived(api: &Api, organisation: OrganisationId, id: MonitorId) -> Result<(), Problem> {
     let began = clock::monotonic();
     while began.elapsed() < CHANGE_ARRIVES {
         let mut tx = api.shared.store.read().await?;

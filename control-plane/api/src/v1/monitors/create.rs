@@ -9,6 +9,7 @@ use crate::{Api, Problem, returned};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::named_secrets::uses;
@@ -38,7 +39,7 @@ pub(super) async fn create(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let original = match query.clone_of {
-        Some(id) => original(&api, caller, id).await?,
+        Some(id) => original(&api, caller, MonitorId::from_uuid(id)).await?,
         None => None,
     };
     let draft = judge(body.copied(&returned::MONITOR)?, original.as_ref());
@@ -55,7 +56,11 @@ pub(super) async fn create(
 }
 
 /// The monitor to copy, with its secrets. `None` if these cannot be decrypted.
-async fn original(api: &Api, caller: Caller, id: Uuid) -> Result<Option<MonitorSpec>, Problem> {
+async fn original(
+    api: &Api,
+    caller: Caller,
+    id: MonitorId,
+) -> Result<Option<MonitorSpec>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let monitor = monitors::get(&mut tx, caller.organisation, id).await?;
     let monitor =
@@ -83,7 +88,7 @@ pub(super) async fn admit(
     caller: Caller,
     draft: Draft<MonitorSpec>,
     count: i64,
-) -> Result<(Uuid, MonitorSpec), Problem> {
+) -> Result<(MonitorId, MonitorSpec), Problem> {
     let organisation = caller.organisation;
     let spec = references::require(tx, organisation, draft, None).await?;
     let filled = secrets::require(tx, api, caller, &spec, None).await?;
@@ -103,8 +108,8 @@ pub(super) async fn admit(
 pub(super) async fn store(
     tx: &mut Tx,
     api: &Api,
-    organisation: Uuid,
-    all: &[(Uuid, &MonitorSpec)],
+    organisation: OrganisationId,
+    all: &[(MonitorId, &MonitorSpec)],
 ) -> Result<(), Problem> {
     let now = tx.now().await?;
     monitors::insert_all(tx, &api.shared.keys, organisation, all, now).await.map_err(name_taken)?;

@@ -7,6 +7,7 @@ use crate::precondition::IfMatch;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::evaluation;
@@ -26,7 +27,7 @@ const SHOWN: usize = 5;
 pub(super) async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let organisation = caller.organisation;

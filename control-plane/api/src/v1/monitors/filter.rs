@@ -4,12 +4,12 @@ use crate::Problem;
 use crate::limits::{LABEL_FILTERS, SEARCH_CHARS};
 use crate::page::PageQuery;
 use crate::v1::named;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::monitors_found::{self, Filter, State};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// The page and the filters of both lists. A monitor must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -42,7 +42,7 @@ impl MonitorsQuery {
     pub(super) async fn find(
         self,
         tx: &mut Tx,
-        organisation: Uuid,
+        organisation: OrganisationId,
     ) -> Result<(PageQuery, Vec<Monitor>), Problem> {
         let page = PageQuery { limit: self.limit, cursor: self.cursor };
         let (after, rows) = (page.after()?.unwrap_or_default(), page.rows()?);

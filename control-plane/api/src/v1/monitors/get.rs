@@ -9,6 +9,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{monitors, states};
 
 /// Returns a monitor.
@@ -18,7 +19,7 @@ use hyperverge_control_store::{monitors, states};
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
     let mut monitor = monitors::get(&mut tx, caller.organisation, id)

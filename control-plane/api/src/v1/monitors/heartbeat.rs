@@ -2,19 +2,20 @@
 
 use crate::caller::{Editor, Viewer};
 use crate::input::Id;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::heartbeat::standing;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::evaluation::{LockedJob, lock_job};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::{StoreError, Tx, audit, heartbeats};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use rand::RngExt;
-use uuid::Uuid;
 
 /// Returns the URL where a job reports, and its newest reports.
 #[utoipa::path(get, path = "/monitors/{id}/heartbeat", tag = "monitors", operation_id = "get_heartbeat",
@@ -23,7 +24,7 @@ use uuid::Uuid;
 pub(super) async fn heartbeat(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Heartbeat>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
@@ -35,11 +36,11 @@ pub(super) async fn heartbeat(
     let reports = heartbeats::reports(&mut tx, organisation, id).await?;
     Ok(Json(types::Heartbeat {
         url: key.filter(|_| caller.role >= Role::Editor).map(|key| url(&api, &key)),
-        due_at: Timestamp(standing(&monitor.spec, &known, now).due_at),
+        due_at: ApiTimestamp::from(standing(&monitor.spec, &known, now).due_at),
         reports: reports
             .into_iter()
             .map(|report| types::JobReport {
-                at: Timestamp(report.at),
+                at: ApiTimestamp::from(report.at),
                 kind: report.kind.as_str().to_owned(),
                 exit_code: report.exit_code,
                 log: report.log,
@@ -56,7 +57,7 @@ pub(super) async fn heartbeat(
 pub(super) async fn rotate_key(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
 ) -> Result<Json<types::NewHeartbeatUrl>, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let monitor = with_job(monitors::lock(&mut tx, caller.organisation, id).await?)?;
@@ -88,9 +89,9 @@ fn url(api: &Api, key: &str) -> String {
 pub(super) async fn expect(
     tx: &mut Tx,
     api: &Api,
-    job: (Uuid, Uuid),
+    job: (OrganisationId, MonitorId),
     spec: &MonitorSpec,
-    now: i64,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     if spec.kind != Kind::Heartbeat {
         return Ok(());
@@ -102,7 +103,7 @@ pub(super) async fn expect(
 pub(super) async fn edit(
     tx: &mut Tx,
     api: &Api,
-    job: (Uuid, Uuid),
+    job: (OrganisationId, MonitorId),
     after: &MonitorSpec,
 ) -> Result<(), StoreError> {
     if after.kind != Kind::Heartbeat {

@@ -5,15 +5,16 @@ use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::limits::MEASURED_CHECKS;
 use crate::v1::named;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::series::MeasurementChart;
+use hyperverge_control_core::time::Micros;
 use hyperverge_control_store::results::{self, Direction};
 use hyperverge_control_store::{monitors, series};
 use hyperverge_protocol::duration::Span;
 use serde::Serialize;
-use std::time::Duration;
 
 /// The numbers of a monitor's `measure`, in steps of time.
 #[derive(Serialize, utoipa::ToSchema)]
@@ -21,9 +22,9 @@ use std::time::Duration;
 pub(super) struct MeasurementsView {
     /// The length of each step.
     step: Span,
-    from: Timestamp,
+    from: ApiTimestamp,
     /// Set if the time has too many checks for one answer. Values before it are missing.
-    complete_from: Option<Timestamp>,
+    complete_from: Option<ApiTimestamp>,
     /// Sorted by name and region.
     series: Vec<SeriesView>,
 }
@@ -45,7 +46,7 @@ struct SeriesView {
 pub(super) async fn measurements(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
     Params(query): Params<SeriesQuery>,
 ) -> Result<Json<MeasurementsView>, Problem> {
     let (organisation, region) = (caller.organisation, query.region.as_deref());
@@ -55,24 +56,24 @@ pub(super) async fn measurements(
     }
     named::region(&mut tx, organisation, region).await?;
     let Steps { from, step, points } = query.steps(tx.now().await?)?;
-    let range = from * 1_000..=(from + step * points as i64) * 1_000 - 1;
+    let range = from.to_micros()..=(from + step * points as i64).to_micros() - Micros::MICROSECOND;
     let regions = series::of_monitor(&mut tx, organisation, id, region).await?;
     let (most, mut series, mut cut_at) = (MEASURED_CHECKS / regions.len().max(1), Vec::new(), None);
     for one in regions {
         let checks =
             results::span(&mut tx, &one, range.clone(), Direction::NewestFirst, most).await?;
-        cut_at = cut_at.max(checks.get(most - 1).map(|oldest| oldest.row.due_us / 1_000));
+        cut_at = cut_at.max(checks.get(most - 1).map(|oldest| oldest.row.due_us.to_millis()));
         let mut chart = MeasurementChart::new(from, step, points);
         checks.iter().filter(|check| !check.is_undated()).for_each(|check| chart.add(&check.row));
         let view = |(name, values)| SeriesView { name, region: one.region.clone(), values };
         series.extend(chart.means().map(view));
     }
     series.sort_by(|a, b| (&a.name, &a.region).cmp(&(&b.name, &b.region)));
-    let step = Span(Duration::from_millis(step.unsigned_abs()));
+    let step = Span(step.to_std());
     Ok(Json(MeasurementsView {
         step,
-        from: Timestamp(from),
-        complete_from: cut_at.map(Timestamp),
+        from: ApiTimestamp::from(from),
+        complete_from: cut_at.map(ApiTimestamp::from),
         series,
     }))
 }

@@ -34,7 +34,7 @@ mod trial;
 
 use crate::from_stored::FromStored;
 use crate::precondition::{etag, etag_in_state, with_source};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_api_types::Word;
@@ -84,11 +84,11 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
 impl FromStored<Monitor> for types::Monitor {
     fn from_stored(monitor: Monitor) -> Self {
         Self {
-            id: monitor.id,
+            id: monitor.id.as_uuid(),
             spec: monitor.spec,
             revision: monitor.revision,
-            created_at: Timestamp(monitor.created_at),
-            updated_at: Timestamp(monitor.updated_at),
+            created_at: ApiTimestamp::from(monitor.created_at),
+            updated_at: ApiTimestamp::from(monitor.updated_at),
             state: types::MonitorState {
                 verdict: Word::parse(monitor.verdict),
                 scope: monitor.scope.map(Word::parse),

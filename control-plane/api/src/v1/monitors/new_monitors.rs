@@ -3,18 +3,18 @@
 use super::{create, judge};
 use crate::v1::apply::Put;
 use crate::{Api, Problem};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::audit::{self, Act, Diff};
 use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 #[derive(Default)]
 pub(in crate::v1) struct NewMonitors {
     /// The monitors of the organisation, with those that wait. They are counted once.
     count: Option<i64>,
-    waiting: Vec<(Uuid, MonitorSpec, Diff)>,
+    waiting: Vec<(MonitorId, MonitorSpec, Diff)>,
 }
 
 impl NewMonitors {
@@ -37,7 +37,7 @@ impl NewMonitors {
         self.count = Some(count + 1);
         let (name, changes) = (spec.name.clone(), Diff::added(&spec));
         self.waiting.push((id, spec, changes.clone()));
-        Ok(Put { id: Some(id), name, is_new: true, changes: changes.into() })
+        Ok(Put { id: Some(id.as_uuid()), name, is_new: true, changes: changes.into() })
     }
 
     /// Stores those that wait, and returns their ids.
@@ -46,7 +46,7 @@ impl NewMonitors {
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
-    ) -> Result<Vec<Uuid>, Problem> {
+    ) -> Result<Vec<MonitorId>, Problem> {
         let mut waiting = std::mem::take(&mut self.waiting);
         if waiting.is_empty() {
             return Ok(Vec::new());

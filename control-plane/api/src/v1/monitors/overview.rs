@@ -8,6 +8,7 @@ use crate::page::{Page, Paged};
 use crate::{Api, Problem};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::monitors::Monitor;
 use hyperverge_control_store::states;
 use serde::Serialize;
@@ -39,9 +40,9 @@ pub(super) async fn overview(
     let (query, rows) = query.find(&mut tx, caller.organisation).await?;
     let Page { items, next_cursor } =
         Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?.0;
-    let ids: Vec<Uuid> = items.iter().map(|monitor| monitor.id).collect();
+    let ids: Vec<MonitorId> = items.iter().map(|monitor| monitor.id).collect();
     let seen = states::overview(&mut tx, caller.organisation, &ids, now).await?;
-    let mut seen: BTreeMap<Uuid, types::MonitorRegions> =
+    let mut seen: BTreeMap<MonitorId, types::MonitorRegions> =
         seen.into_iter().map(|seen| (seen.monitor_id, FromStored::from_stored(seen))).collect();
     let items = items.into_iter().filter_map(|monitor| {
         let seen = seen.remove(&monitor.id)?;
@@ -52,5 +53,11 @@ pub(super) async fn overview(
 
 fn view(monitor: Monitor, seen: types::MonitorRegions) -> MonitorOverviewView {
     let Monitor { id, spec, .. } = monitor;
-    MonitorOverviewView { id, name: spec.name, target: spec.target, enabled: spec.enabled, seen }
+    MonitorOverviewView {
+        id: id.as_uuid(),
+        name: spec.name,
+        target: spec.target,
+        enabled: spec.enabled,
+        seen,
+    }
 }

@@ -8,6 +8,7 @@ use crate::{Api, Problem, returned};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Map, Value};
@@ -21,7 +22,7 @@ use serde_json::{Map, Value};
 pub(super) async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {

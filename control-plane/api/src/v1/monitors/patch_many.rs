@@ -9,6 +9,7 @@ use crate::limits::{BULK_ERRORS, CHANGED_AT_ONCE, CHANGED_MONITORS};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::monitors_found::{self, Filter};
 use hyperverge_protocol::problem::FieldProblem;
@@ -81,7 +82,7 @@ pub(super) async fn patch_many(
         for id in ids {
             let Some(monitor) = monitors::lock(&mut tx, caller.organisation, *id).await? else {
                 let errors = vec![FieldProblem::new("", "there is no such monitor")];
-                came.refused.push(RefusedMonitor { id: *id, name: String::new(), errors });
+                came.refused.push(RefusedMonitor { id: id.as_uuid(), name: String::new(), errors });
                 continue;
             };
             let name = monitor.spec.name.clone();
@@ -93,7 +94,7 @@ pub(super) async fn patch_many(
                     errors.truncate(BULK_ERRORS.saturating_sub(listed).max(1));
                     errors.shrink_to_fit();
                     listed += errors.len();
-                    came.refused.push(RefusedMonitor { id: *id, name, errors });
+                    came.refused.push(RefusedMonitor { id: id.as_uuid(), name, errors });
                 }
             }
         }
@@ -108,9 +109,13 @@ pub(super) async fn patch_many(
 }
 
 impl SelectMonitors {
-    async fn find(self, api: &Api, organisation: Uuid) -> Result<Vec<Uuid>, Problem> {
+    async fn find(
+        self,
+        api: &Api,
+        organisation: OrganisationId,
+    ) -> Result<Vec<MonitorId>, Problem> {
         let most = CHANGED_MONITORS;
-        let mut ids = self.ids;
+        let mut ids: Vec<_> = self.ids.into_iter().map(MonitorId::from_uuid).collect();
         if ids.is_empty() {
             if self.labels.is_empty() {
                 return Err(Problem::field("select", "must have ids or labels"));

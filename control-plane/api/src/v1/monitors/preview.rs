@@ -3,6 +3,7 @@
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_base::telemetry;
+use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_store::trials::previews;
 use hyperverge_logging::warn;
 use hyperverge_protocol::limits::PREVIEW_BYTES;
@@ -11,7 +12,6 @@ use hyperverge_protocol::probes::flow::STEPS;
 use hyperverge_protocol::redaction::redact_answer;
 use hyperverge_protocol::wire;
 use serde::Deserialize;
-use uuid::Uuid;
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -24,8 +24,8 @@ pub(super) struct PreviewQuery {
 /// Reads the previews of a trial. They are deleted when it is dropped, so also if the client leaves.
 pub(super) struct PreviewReader {
     pub(super) api: Api,
-    pub(super) organisation: Uuid,
-    pub(super) id: Uuid,
+    pub(super) organisation: OrganisationId,
+    pub(super) id: TrialId,
     pub(super) shows_bodies: bool,
 }
 

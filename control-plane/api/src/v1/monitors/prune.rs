@@ -3,14 +3,14 @@
 use super::delete::{end_all, needed_by};
 use crate::Problem;
 use crate::limits::BULK_BATCH;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::{Tx, monitors, references};
 use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
 
 /// A monitor that was to be deleted.
 pub(in crate::v1) struct Pruned {
-    pub(in crate::v1) id: Uuid,
+    pub(in crate::v1) id: MonitorId,
     pub(in crate::v1) name: String,
     /// Why it stays.
     pub(in crate::v1) refusal: Option<Problem>,
@@ -20,7 +20,7 @@ pub(in crate::v1) struct Pruned {
 pub(in crate::v1) async fn prune(
     tx: &mut Tx,
     caller: Caller,
-    ids: Vec<Uuid>,
+    ids: Vec<MonitorId>,
 ) -> Result<Vec<Pruned>, Problem> {
     let locked = monitors::lock_all(tx, caller.organisation, ids).await?;
     let parents = references::parents(tx, caller.organisation).await?;

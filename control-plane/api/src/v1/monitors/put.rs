@@ -16,6 +16,7 @@ use http::header::ETAG;
 use hyperverge_api_types as types;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::audit::Diff;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::{redact, restore};
@@ -27,7 +28,6 @@ use hyperverge_control_store::{Tx, comparisons};
 use hyperverge_logging::error;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// Replaces a monitor. Fields that you leave out get their defaults. `__redacted__` keeps a secret,
 /// unless you change where it is sent.
@@ -39,7 +39,7 @@ use uuid::Uuid;
 pub(super) async fn put(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -52,7 +52,7 @@ pub(super) async fn put(
 pub(super) async fn replace(
     api: &Api,
     caller: Caller,
-    id: Uuid,
+    id: MonitorId,
     (preconditions, seen): (&IfMatch, ClientRevision),
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
 ) -> Result<Response, Problem> {

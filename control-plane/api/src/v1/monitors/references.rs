@@ -1,20 +1,20 @@
 //! Checks that the regions, channels and monitors that a monitor names exist.
 
 use crate::Problem;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::{Tx, channels, monitors, references, regions};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::limits;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
-use uuid::Uuid;
 
 /// Returns an error if the draft has one, or names a region, channel or monitor that does not
 /// exist. Locks the channels until the commit. Monitors may depend on each other in a circle: the
 /// one that is down first still notifies people.
 pub(super) async fn require(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     draft: Draft<MonitorSpec>,
     stored: Option<&MonitorSpec>,
 ) -> Result<MonitorSpec, Problem> {

@@ -7,12 +7,12 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::{MonitorReference, MonitorReferences};
+use hyperverge_control_core::ids::{self, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
 use hyperverge_control_store::definitions::{self, Definition, Spec};
 use hyperverge_control_store::{StoreError, Tx, monitors, references as stored};
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Lists what names a monitor: status pages, maintenance windows and silences that have not ended,
 /// objectives, report schedules, and monitors that depend on it.
@@ -23,7 +23,7 @@ use uuid::Uuid;
 pub(super) async fn references(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
 ) -> Result<Json<MonitorReferences>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
@@ -45,7 +45,7 @@ impl Referrers {
     /// Reads those that may name the monitor `name`, or without a name, all of them.
     pub(in crate::v1) async fn read(
         tx: &mut Tx,
-        organisation: Uuid,
+        organisation: OrganisationId,
         name: Option<&str>,
     ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
@@ -84,6 +84,6 @@ impl Referrers {
     }
 }
 
-fn reference(kind: &str, id: Uuid, name: String) -> MonitorReference {
-    MonitorReference { kind: kind.to_owned(), id, name }
+fn reference(kind: &str, id: impl ids::Id, name: String) -> MonitorReference {
+    MonitorReference { kind: kind.to_owned(), id: id.as_uuid(), name }
 }

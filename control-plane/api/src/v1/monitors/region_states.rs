@@ -1,7 +1,7 @@
 //! The state of a monitor in each region, as answers show it.
 
-use super::egress::blocked_destination;
-use crate::Timestamp;
+use crate::{Timestamp as ApiTimestamp};
+use super::egress::{blocked_destination};
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_store::states::{MonitorRegions, RegionItem};
@@ -15,7 +15,7 @@ impl FromStored<MonitorRegions> for types::MonitorRegions {
         Self {
             verdict: seen.verdict.into(),
             scope: seen.scope.map(Into::into),
-            since: Timestamp(seen.since),
+            since: ApiTimestamp::from(seen.since),
             items: seen.items.into_iter().map(types::RegionState::from_stored).collect(),
         }
     }
@@ -26,12 +26,12 @@ impl FromStored<RegionItem> for types::RegionState {
         Self {
             region: item.region,
             state: item.state.into(),
-            since: item.since.map(Timestamp),
-            last_result_at: item.last_result_at.map(Timestamp),
+            since: item.since.map(ApiTimestamp::from),
+            last_result_at: item.last_result_at.map(ApiTimestamp::from),
             blocked_destination: blocked_destination(
                 item.reason.as_deref(),
                 item.message.as_deref(),
-                item.failure.as_deref(),
+                item.failure.as_deref()
             ),
             reason: item.reason,
             message: item.message,

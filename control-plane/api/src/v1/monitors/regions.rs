@@ -7,6 +7,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::states;
 
 /// Returns the verdict of a monitor, and its state in each region.
@@ -16,7 +17,7 @@ use hyperverge_control_store::states;
 pub(super) async fn regions(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
 ) -> Result<Json<types::MonitorRegions>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;

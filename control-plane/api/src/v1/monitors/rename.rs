@@ -9,6 +9,7 @@ use crate::v1::definitions::follow_rename;
 use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_store::audit::{self, Act};
@@ -16,11 +17,10 @@ use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::status_pages::STATUS_PAGES;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
 use hyperverge_control_store::{Record, Tx, references, states};
-use uuid::Uuid;
 
 /// A rename that has locked the monitors that it changes.
 pub(super) struct Rename {
-    monitor: Uuid,
+    monitor: MonitorId,
     from: String,
     to: String,
     dependents: Vec<Monitor>,
@@ -30,7 +30,7 @@ impl Rename {
     /// Prepares the rename of a locked monitor. Returns `None` if it has this name already.
     pub(super) async fn lock(
         tx: &mut Tx,
-        organisation: Uuid,
+        organisation: OrganisationId,
         monitor: &Monitor,
         to: &str,
     ) -> Result<Option<Self>, Problem> {
@@ -39,7 +39,7 @@ impl Rename {
             return Ok(None);
         }
         let found = references::dependents(tx, organisation, &from).await?;
-        let mut ids: Vec<Uuid> = found.into_iter().map(|(id, _)| id).collect();
+        let mut ids: Vec<MonitorId> = found.into_iter().map(|(id, _)| id).collect();
         // Bulk changes lock in this order too.
         ids.sort_unstable();
         let mut dependents = Vec::new();
@@ -116,7 +116,7 @@ impl Rename {
         }
     }
 
-    async fn in_page(&self, at: &mut Context<'_>, id: Uuid) -> Result<(), Problem> {
+    async fn in_page(&self, at: &mut Context<'_>, id: StatusPageId) -> Result<(), Problem> {
         let Some(before) = STATUS_PAGES.lock(at.tx, at.caller.organisation, id).await? else {
             return Ok(());
         };

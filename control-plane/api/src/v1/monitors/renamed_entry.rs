@@ -4,11 +4,11 @@ use crate::Problem;
 use crate::resource::Context;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{monitors, states};
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// A list of names in a specification, with its field.
 pub(in crate::v1) type NameList =
@@ -18,12 +18,12 @@ pub(in crate::v1) type NameList =
 pub(in crate::v1) async fn rename_entry(
     at: &mut Context<'_>,
     keys: &Keys,
-    naming: &[(Uuid, String)],
+    naming: &[(MonitorId, String)],
     (field, list): NameList,
     (from, to): (&str, &str),
 ) -> Result<(), Problem> {
     let organisation = at.caller.organisation;
-    let ids: Vec<Uuid> = naming.iter().map(|(id, _)| *id).collect();
+    let ids: Vec<MonitorId> = naming.iter().map(|(id, _)| *id).collect();
     let locked = monitors::lock_all(at.tx, organisation, ids.clone()).await?;
     // The correlator waits for these locks, so it never compares an old name with a new one.
     states::lock(at.tx, organisation, ids).await?;

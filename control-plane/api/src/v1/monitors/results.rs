@@ -6,9 +6,11 @@ use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};
 use crate::v1::named;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use hyperverge_control_store::results::{self, Filter, Outcomes, Position, StoredResult};
 use hyperverge_control_store::{Tx, history, monitors};
 use hyperverge_protocol::failure::FailureDetails;
@@ -16,7 +18,6 @@ use hyperverge_protocol::monitor::trace_link;
 use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::Outcome;
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// The page and the filter of the list.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -41,17 +42,21 @@ pub(super) struct ResultsQuery {
 impl ResultsQuery {
     fn filter(&self) -> Result<Filter<'_>, Problem> {
         let time = |field, text: &Option<String>| {
-            let time = text.as_deref().map(str::parse::<Timestamp>).transpose();
+            let time = text.as_deref().map(str::parse::<ApiTimestamp>).transpose();
             let time = time.map_err(|rule| Problem::field(field, rule))?;
-            Ok::<_, Problem>(time.map(|time| time.0.saturating_mul(1_000)))
+            Ok::<_, Problem>(time.map(|time| Timestamp::from(time).to_micros()))
         };
-        let from = time("from", &self.from)?.unwrap_or(i64::MIN);
-        let to = time("to", &self.to)?.unwrap_or(i64::MAX);
+        let from = time("from", &self.from)?.unwrap_or(TimestampMicros::MIN);
+        let to = time("to", &self.to)?.unwrap_or(TimestampMicros::MAX);
         if from >= to {
             return Err(Problem::field("from", "must be before to"));
         }
         let outcomes = self.outcome.as_deref().map_or(Ok(Outcomes::ALL), outcomes)?;
-        Ok(Filter { region: self.region.as_deref(), outcomes, due_us: from..=to - 1 })
+        Ok(Filter {
+            region: self.region.as_deref(),
+            outcomes,
+            due_us: from..=to - Micros::MICROSECOND,
+        })
     }
 }
 
@@ -77,7 +82,7 @@ fn outcomes(list: &str) -> Result<Outcomes, Problem> {
 pub(super) async fn results(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
     Params(query): Params<ResultsQuery>,
 ) -> Result<Paged<types::CheckResult>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
@@ -97,7 +102,11 @@ pub(super) async fn results(
 
 fn key(position: Position) -> String {
     let Position { due_us, region_id, burst_id, burst_index } = position;
-    format!("{due_us}.{}.{}.{burst_index}", region_id.simple(), burst_id.simple())
+    format!(
+        "{due_us}.{}.{}.{burst_index}",
+        region_id.as_uuid().simple(),
+        burst_id.as_uuid().simple()
+    )
 }
 
 fn position(key: &str) -> Result<Position, Problem> {
@@ -105,7 +114,7 @@ fn position(key: &str) -> Result<Position, Problem> {
     let read = || {
         let [due_us, region_id, burst_id, burst_index] = parts.as_slice() else { return None };
         Some(Position {
-            due_us: due_us.parse().ok()?,
+            due_us: TimestampMicros::from_micros(due_us.parse().ok()?),
             region_id: region_id.parse().ok()?,
             burst_id: burst_id.parse().ok()?,
             burst_index: burst_index.parse().ok()?,
@@ -117,8 +126,8 @@ fn position(key: &str) -> Result<Position, Problem> {
 /// The present `trace_url` of a monitor, so that old results follow a tracing system that moves.
 pub(in crate::v1) async fn trace_url(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: MonitorId,
 ) -> Result<Option<String>, Problem> {
     Ok(monitors::get(tx, organisation, id).await?.and_then(|monitor| monitor.spec.trace_url))
 }
@@ -129,8 +138,9 @@ pub(in crate::v1) fn result_view(
     trace_url: Option<&str>,
 ) -> types::CheckResult {
     let seed = result.details.as_deref().and_then(TraceSeed::from_details);
-    let trace =
-        seed.map(|seed| seed.check(result.slot, result.position.burst_id, result.burst_index));
+    let trace = seed.map(|seed| {
+        seed.check(result.slot, result.position.burst_id.as_uuid(), result.burst_index)
+    });
     let trace_id = trace.map(|trace| trace.trace_id_hex());
     let failure =
         result.reason.as_ref().and(result.details.as_deref()).and_then(FailureDetails::from_stored);
@@ -140,11 +150,11 @@ pub(in crate::v1) fn result_view(
         revision: result.revision,
         slot: result.slot,
         // Undated rows have the id of the boot here.
-        burst_id: (result.burst_index > 0).then_some(result.position.burst_id),
+        burst_id: (result.burst_index > 0).then_some(result.position.burst_id.as_uuid()),
         burst_index: result.burst_index,
-        due_at: Timestamp(result.due_us / 1_000),
-        started_at: Timestamp(result.started_us / 1_000),
-        ended_at: Timestamp(result.ended_us / 1_000),
+        due_at: ApiTimestamp::from(result.due_us.to_millis()),
+        started_at: ApiTimestamp::from(result.started_us.to_millis()),
+        ended_at: ApiTimestamp::from(result.ended_us.to_millis()),
         outcome: history::outcome(result.outcome).into(),
         blocked_destination: blocked_destination(
             result.reason.as_deref(),
@@ -158,7 +168,7 @@ pub(in crate::v1) fn result_view(
         status: result.status,
         certificate_expires_at: result
             .certificate_expires_s
-            .map(|seconds| Timestamp(seconds.saturating_mul(1_000))),
+            .map(|seconds| ApiTimestamp(seconds.saturating_mul(1_000))),
         sample: result.sample.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
         redirects: result.redirects,
         body_bytes: result.body_bytes,
@@ -172,13 +182,14 @@ pub(in crate::v1) fn result_view(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use hyperverge_control_core::ids::{ConfirmationId, RegionId};
 
     #[test]
     fn a_key_is_read_back_as_the_position_it_was_made_of() {
         let made = Position {
-            due_us: 1_700_000_000_000_001,
-            region_id: Uuid::from_u128(5),
-            burst_id: Uuid::nil(),
+            due_us: TimestampMicros::from_micros(1_700_000_000_000_001),
+            region_id: RegionId::from_u128(5),
+            burst_id: ConfirmationId::nil(),
             burst_index: 2,
         };
         assert_eq!(position(&key(made)).expect("a position"), made);

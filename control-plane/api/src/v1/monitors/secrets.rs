@@ -3,19 +3,19 @@
 use crate::v1::secrets::{Used, used};
 use crate::{Api, Problem};
 use hyperverge_control_base::feasible;
+use hyperverge_control_core::ids::{MonitorId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::named::{
     NamedSecrets, fill_monitor, monitor_names, needs_admin,
 };
 use hyperverge_control_store::Tx;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// What the references of a monitor stand for.
 pub(super) struct Filled {
     /// The specification as agents get it.
     pub(super) spec: MonitorSpec,
-    pub(super) secrets: Vec<Uuid>,
+    pub(super) secrets: Vec<SecretId>,
 }
 
 /// Returns an error if the caller may not use the secrets in this way. `stored` is the monitor before
@@ -25,7 +25,7 @@ pub(super) async fn require(
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
-    stored: Option<(Uuid, &MonitorSpec)>,
+    stored: Option<(MonitorId, &MonitorSpec)>,
 ) -> Result<Filled, Problem> {
     require_with(tx, api, caller, spec, (stored, &NamedSecrets::new())).await
 }
@@ -36,7 +36,7 @@ pub(super) async fn require_with(
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
-    (stored, given): (Option<(Uuid, &MonitorSpec)>, &NamedSecrets),
+    (stored, given): (Option<(MonitorId, &MonitorSpec)>, &NamedSecrets),
 ) -> Result<Filled, Problem> {
     let before = stored.map(|(id, spec)| (id, monitor_names(spec)));
     let (own, others) =

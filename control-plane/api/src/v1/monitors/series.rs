@@ -5,40 +5,41 @@ use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::limits::CHART_POINTS;
 use crate::v1::named;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::RegionState;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::series::{ChartPoint, PointState};
+use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_control_store::{charts, monitors, series};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::outcome::Phases;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-const SECOND: i64 = 1_000;
-const MINUTE: i64 = 60 * SECOND;
-const HOUR: i64 = 60 * MINUTE;
-const DAY_MS: i64 = 24 * HOUR;
+const MINUTE: TimeDelta = TimeDelta::from_mins(1);
+const HOUR: TimeDelta = TimeDelta::from_hours(1);
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// The possible lengths of a step, in milliseconds.
-const STEPS: [i64; 16] = [
-    5 * SECOND,
-    10 * SECOND,
-    15 * SECOND,
-    30 * SECOND,
+const STEPS: [TimeDelta; 16] = [
+    TimeDelta::from_secs(5),
+    TimeDelta::from_secs(10),
+    TimeDelta::from_secs(15),
+    TimeDelta::from_secs(30),
     MINUTE,
-    2 * MINUTE,
-    5 * MINUTE,
-    10 * MINUTE,
-    15 * MINUTE,
-    30 * MINUTE,
+    TimeDelta::from_mins(2),
+    TimeDelta::from_mins(5),
+    TimeDelta::from_mins(10),
+    TimeDelta::from_mins(15),
+    TimeDelta::from_mins(30),
     HOUR,
-    2 * HOUR,
-    6 * HOUR,
-    12 * HOUR,
+    TimeDelta::from_hours(2),
+    TimeDelta::from_hours(6),
+    TimeDelta::from_hours(12),
     DAY_MS,
-    7 * DAY_MS,
+    TimeDelta::from_days(7),
 ];
 
 /// The time and the size of a chart.
@@ -47,9 +48,9 @@ const STEPS: [i64; 16] = [
 #[into_params(parameter_in = Query)]
 pub(super) struct SeriesQuery {
     /// The start. The default is a day before `to`.
-    from: Option<Timestamp>,
+    from: Option<ApiTimestamp>,
     /// The end. The default is now.
-    to: Option<Timestamp>,
+    to: Option<ApiTimestamp>,
     /// The most points for each region, 1 to 400.
     #[param(default = 288, minimum = 1, maximum = 400)]
     points: Option<i64>,
@@ -63,7 +64,7 @@ pub(super) struct SeriesQuery {
 pub(super) struct SeriesView {
     /// The length of each step.
     step: Span,
-    from: Timestamp,
+    from: ApiTimestamp,
     /// The regions, sorted by name.
     regions: Vec<RegionSeriesView>,
 }
@@ -84,7 +85,7 @@ struct RegionSeriesView {
 #[schema(as = SeriesPoint)]
 struct PointView {
     /// When the step begins.
-    at: Timestamp,
+    at: ApiTimestamp,
     /// `down` if at least half of the checks failed, `degraded` if some failed or were degraded,
     /// `up` otherwise, or `unknown` without checks.
     state: RegionState,
@@ -110,7 +111,7 @@ struct PointView {
 pub(super) async fn series(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
     Params(query): Params<SeriesQuery>,
 ) -> Result<Json<SeriesView>, Problem> {
     let organisation = caller.organisation;
@@ -124,7 +125,7 @@ pub(super) async fn series(
     let Steps { from, step, points } = query.steps(now)?;
     let mut regions = Vec::new();
     for series in series::of_monitor(&mut tx, organisation, id, region).await? {
-        let (from_us, step_us) = (from * 1_000, step * 1_000);
+        let (from_us, step_us) = (from.to_micros(), step.to_micros());
         let chart = charts::chart(&mut tx, &series, from_us, step_us, points).await?;
         let (good, all) = chart.successes();
         regions.push(RegionSeriesView {
@@ -133,32 +134,32 @@ pub(super) async fn series(
             points: chart.points().into_iter().map(PointView::from).collect(),
         });
     }
-    let step = Span(Duration::from_millis(step.unsigned_abs()));
-    Ok(Json(SeriesView { step, from: Timestamp(from), regions }))
+    let step = Span(step.to_std());
+    Ok(Json(SeriesView { step, from: ApiTimestamp::from(from), regions }))
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Steps {
-    pub(super) from: i64,
-    pub(super) step: i64,
+    pub(super) from: Timestamp,
+    pub(super) step: TimeDelta,
     pub(super) points: usize,
 }
 
 impl SeriesQuery {
     /// The shortest steps with at most the requested number of points.
-    pub(super) fn steps(&self, now: i64) -> Result<Steps, Problem> {
+    pub(super) fn steps(&self, now: Timestamp) -> Result<Steps, Problem> {
         let most = self.points.unwrap_or(288);
         if !(1..=CHART_POINTS).contains(&most) {
             return Err(Problem::field("points", format!("must be 1 to {CHART_POINTS}")));
         }
-        let to = self.to.map_or(now, |to| to.0.min(now));
-        let from = self.from.map_or(to - DAY_MS, |from| from.0);
+        let to = self.to.map_or(now, |to| Timestamp::from(to).min(now));
+        let from = self.from.map_or(to - DAY_MS, Timestamp::from);
         if from >= to {
             return Err(Problem::field("from", "must be before `to`, and before now"));
         }
         let steps = STEPS.into_iter().map(|step| {
-            let begin = from.div_euclid(step) * step;
-            (begin, step, (to - begin + step - 1) / step)
+            let begin = from.floor(step);
+            (begin, step, (to - begin + step - TimeDelta::MILLISECOND) / step)
         });
         // The first step may begin before `from`.
         let found = steps.into_iter().find(|(_, _, points)| *points <= most + 1);
@@ -171,11 +172,12 @@ impl SeriesQuery {
 
 impl From<ChartPoint> for PointView {
     fn from(point: ChartPoint) -> Self {
-        let duration = |us: Option<i64>| us.map(|us| Duration::from_micros(us.unsigned_abs()));
+        let duration =
+            |us: Option<Micros>| us.map(|us| Duration::from_micros(us.as_micros().unsigned_abs()));
         let millis = |us| duration(us).map(|duration| duration.as_secs_f64() * 1e3);
         let [resolve, connect, tls, processing, transfer] = point.phases.map(duration);
         Self {
-            at: Timestamp(point.at_us / 1_000),
+            at: ApiTimestamp::from(point.at_us.to_millis()),
             state: match point.state {
                 PointState::Up => RegionState::Up,
                 PointState::Degraded => RegionState::Degraded,
@@ -198,9 +200,9 @@ mod tests {
 
     #[test]
     fn steps_are_as_short_as_the_points_allow() {
-        let now = 20_000 * DAY_MS + 7 * HOUR + 3 * MINUTE;
+        let now = Timestamp::UNIX_EPOCH + 20_000 * DAY_MS + 7 * HOUR + 3 * MINUTE;
         let steps = |days: i64, points| {
-            let from = Some(Timestamp(now - days * DAY_MS));
+            let from = Some(ApiTimestamp::from(now - days * DAY_MS));
             let query = SeriesQuery { from, to: None, points: Some(points), region: None };
             query.steps(now).map(|steps| (steps.step, steps.points)).ok()
         };

@@ -5,15 +5,16 @@ use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::Id;
 use crate::limits::{TRACE_ORDER_MS, TRACES_A_MINUTE, TRIAL_POLL};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, TraceId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::is_by_tcp;
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::traces::{self, Trace};
-use uuid::Uuid;
 
 /// Traces the route by TCP from each region to the address of its newest check, and waits for the
 /// answers. It changes no verdict.
@@ -25,7 +26,7 @@ use uuid::Uuid;
 pub(super) async fn trace(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Paths>, Problem> {
     let request = ask(&api, caller.organisation, id).await?;
     api.shared.wake.traces.notify_one();
@@ -45,7 +46,11 @@ pub(super) async fn trace(
 }
 
 /// Stores a trace for each region. Returns the id and the time of the request.
-async fn ask(api: &Api, organisation: Uuid, id: Uuid) -> Result<(Uuid, i64), Problem> {
+async fn ask(
+    api: &Api,
+    organisation: OrganisationId,
+    id: MonitorId,
+) -> Result<(TraceId, Timestamp), Problem> {
     let mut tx = api.shared.store.begin().await?;
     let monitor = monitors::get(&mut tx, organisation, id).await?;
     let spec = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec;
@@ -84,7 +89,7 @@ impl FromStored<Trace> for types::RegionPath {
             region: trace.region,
             agent_id: trace.agent_id,
             address: trace.address,
-            at: Timestamp(trace.answered_at.unwrap_or(trace.asked_at)),
+            at: ApiTimestamp::from(trace.answered_at.unwrap_or(trace.asked_at)),
             end: trace.path.end.into(),
             summary: trace.path.summary(),
             hops: hops.collect(),

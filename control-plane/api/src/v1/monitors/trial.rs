@@ -18,7 +18,9 @@ use http::header::CONTENT_TYPE;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::assignment::Monitor;
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::assignments::{self, Fleet};
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::trials::{self, NewTrial};
@@ -26,7 +28,6 @@ use hyperverge_protocol::TRIAL_CAPABILITY;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeSet;
 use std::time::Duration;
-use uuid::Uuid;
 
 pub(super) const MINUTE: Duration = Duration::from_secs(60);
 
@@ -47,6 +48,7 @@ pub(super) async fn check(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let (copied, draft) = body.copied_from::<MonitorSpec>(&returned::MONITOR)?;
+    let copied = copied.map(MonitorId::from_uuid);
     let (organisation, keys) = (caller.organisation, &api.shared.keys);
     let mut tx = api.shared.store.begin().await?;
     let stored = match copied {
@@ -113,7 +115,7 @@ pub(super) fn choose(
     fleet: &Fleet,
     spec: &MonitorSpec,
 ) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
-    let monitor = Monitor::of(Uuid::nil(), 0, spec);
+    let monitor = Monitor::of(MonitorId::nil(), 0, spec);
     let (mut agents, mut missing) = (Vec::new(), Vec::new());
     let known = fleet.regions.iter().filter(|region| monitor.runs_in(region));
     let named = spec.regions.iter().filter(|_| !spec.every_region());
@@ -152,6 +154,6 @@ fn json(spec: &MonitorSpec) -> Result<String, Problem> {
     serde_json::to_string(spec).map_err(Problem::internal)
 }
 
-pub(super) fn millis(duration: Duration) -> i64 {
-    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+pub(super) fn millis(duration: Duration) -> TimeDelta {
+    TimeDelta::from_std(duration)
 }

@@ -8,6 +8,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_store::access::{self, Issued};
 use hyperverge_control_store::{self as store, login_sessions, users};
 
@@ -17,7 +18,7 @@ use hyperverge_control_store::{self as store, login_sessions, users};
 pub(super) async fn access(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<UserId>,
 ) -> Result<Json<types::PersonAccess>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;

@@ -7,6 +7,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::{access, audit, identities};
 
@@ -18,7 +19,7 @@ use hyperverge_control_store::{access, audit, identities};
 pub(super) async fn change(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<UserId>,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
     let types::PersonChange { role } = body.read()?;

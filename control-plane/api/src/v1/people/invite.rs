@@ -4,7 +4,7 @@ use super::Grantor;
 use crate::caller::Admin;
 use crate::input::JsonBody;
 use crate::limits::{INVITATION_LIFE_MS, PEOPLE};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
@@ -77,7 +77,7 @@ pub(super) async fn invite(
         invitation: format!("{base}{path}"),
         mailed: mail_error.is_none(),
         mail_error,
-        expires_at: Timestamp(link.expires_at),
+        expires_at: ApiTimestamp::from(link.expires_at),
     };
     Ok((StatusCode::CREATED, Json(invitation)))
 }

@@ -3,16 +3,16 @@
 use crate::caller::Admin;
 use crate::from_stored::FromStored;
 use crate::limits::CONFIRMED_FOR_MS;
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_services::auth::methods;
 use hyperverge_control_store::accounts::{self, Account};
 use hyperverge_control_store::identities::{self, Identity};
 use hyperverge_control_store::links::{self, Link};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Lists the people of the organisation, sorted by e-mail address, and open invitations.
 #[utoipa::path(get, path = "/people", tag = "people", operation_id = "list_people",
@@ -26,7 +26,7 @@ pub(super) async fn list(
     let now = tx.now().await?;
     let has_provider = methods::has_provider(&mut tx, oidc, organisation).await?;
     let linked = identities::all(&mut tx, &oidc.issuer, organisation).await?;
-    let mut linked: BTreeMap<Uuid, Identity> =
+    let mut linked: BTreeMap<UserId, Identity> =
         linked.into_iter().map(|one| (one.user_id, one)).collect();
     let member = |account: Account| {
         let identity = linked.remove(&account.user.id);
@@ -41,15 +41,15 @@ pub(super) async fn list(
             _ => types::PersonStanding::Local,
         };
         types::Member {
-            id: account.user.id,
+            id: account.user.id.as_uuid(),
             email: account.user.email,
             role: account.user.role.into(),
             second_factor: account.has_second_factor,
-            created_at: Timestamp(account.user.created_at),
-            seen_at: account.seen_at.map(Timestamp),
+            created_at: ApiTimestamp::from(account.user.created_at),
+            seen_at: account.seen_at.map(ApiTimestamp::from),
             standing: standing.into(),
             subject: identity.map(|identity| identity.subject),
-            confirmed_at: confirmed_at.map(Timestamp),
+            confirmed_at: confirmed_at.map(ApiTimestamp::from),
         }
     };
     let items = accounts::all(&mut tx, organisation).await?.into_iter().map(member).collect();
@@ -62,6 +62,10 @@ pub(super) async fn list(
 
 impl FromStored<Link> for types::OpenInvitation {
     fn from_stored(link: Link) -> Self {
-        Self { email: link.email, role: link.role.into(), expires_at: Timestamp(link.expires_at) }
+        Self {
+            email: link.email,
+            role: link.role.into(),
+            expires_at: ApiTimestamp::from(link.expires_at),
+        }
     }
 }

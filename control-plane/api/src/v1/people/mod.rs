@@ -11,12 +11,12 @@ mod second_factor;
 pub(super) use provider::require_provider;
 
 use crate::{Api, Problem};
+use hyperverge_control_core::ids::{ApiTokenId, UserId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, api_tokens, organisations};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -31,7 +31,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 /// An admin as they stand while the organisation is locked.
 pub(super) struct Grantor {
     /// The caller, or the person of the caller's API token.
-    pub(super) person: Uuid,
+    pub(super) person: UserId,
     role: Role,
 }
 
@@ -41,10 +41,13 @@ impl Grantor {
     pub(super) async fn lock(tx: &mut Tx, caller: &Caller) -> Result<Self, Problem> {
         let organisation = caller.organisation;
         organisations::lock(tx, organisation).await?;
-        let (person, role) = match api_tokens::get(tx, organisation, caller.user).await? {
-            Some(token) => (token.person_id, token.present_role()),
-            None => (caller.user, users::present_role(tx, organisation, caller.user).await?),
-        };
+        let (person, role) =
+            match api_tokens::get(tx, organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
+                .await?
+            {
+                Some(token) => (token.person_id, token.present_role()),
+                None => (caller.user, users::present_role(tx, organisation, caller.user).await?),
+            };
         let role = role.filter(|role| *role >= Role::Admin);
         let role = role
             .ok_or_else(|| Problem::forbidden("this needs the role admin, which you have lost"))?;
@@ -72,7 +75,7 @@ impl Grantor {
 
 /// Finds a person whom the caller may change. Locks the organisation, so that it always has an
 /// owner.
-async fn governed(tx: &mut Tx, caller: &Caller, id: Uuid) -> Result<(Grantor, User), Problem> {
+async fn governed(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(Grantor, User), Problem> {
     let grantor = Grantor::lock(tx, caller).await?;
     let user = users::get(tx, caller.organisation, id).await?;
     let user = user.ok_or_else(|| Problem::not_found("person"))?;
@@ -82,7 +85,7 @@ async fn governed(tx: &mut Tx, caller: &Caller, id: Uuid) -> Result<(Grantor, Us
 
 /// Like [`governed`], but not the caller's own account: a change of how it signs in needs its
 /// password.
-async fn governed_other(tx: &mut Tx, caller: &Caller, id: Uuid) -> Result<User, Problem> {
+async fn governed_other(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User, Problem> {
     let (grantor, user) = governed(tx, caller, id).await?;
     match grantor.person == id {
         true => {

@@ -8,6 +8,7 @@ use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::auth::{methods, oidc};
 use hyperverge_control_services::notify::send_account_mail_later;
@@ -20,7 +21,7 @@ use hyperverge_control_store::{Tx, access, audit, identities};
 pub(super) async fn link(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<UserId>,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
     let types::ProviderAccount { subject } = body.read()?;
@@ -43,7 +44,7 @@ pub(super) async fn link(
 pub(super) async fn unlink(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<UserId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let user = governed_other(&mut tx, &caller, id).await?;

@@ -6,6 +6,7 @@ use crate::input::Id;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_store::{access, audit};
 
 /// Removes a person. All that `GET /people/{id}/access` lists ends at once, because they may have a
@@ -15,7 +16,7 @@ use hyperverge_control_store::{access, audit};
 pub(super) async fn remove(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<UserId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let (_, user) = governed(&mut tx, &caller, id).await?;

@@ -6,6 +6,7 @@ use crate::input::Id;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
 use hyperverge_control_store::{access, accounts, audit, second_factors};
 
@@ -16,7 +17,7 @@ use hyperverge_control_store::{access, accounts, audit, second_factors};
 pub(super) async fn reset(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<UserId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let user = governed_other(&mut tx, &caller, id).await?;

@@ -8,7 +8,9 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::probe_metrics::{Gauge, Newest, Reading, exposition};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::results::{self, CurrentResult};
 use hyperverge_control_store::states;
@@ -18,7 +20,6 @@ use prost::Message;
 use std::convert::Infallible;
 use std::time::Duration;
 use tokio::sync::Semaphore;
-use uuid::Uuid;
 
 /// How many scrapes are answered at the same time. Others wait.
 static PLACES: Semaphore = Semaphore::const_new(PROBE_SCRAPES);
@@ -52,7 +53,10 @@ pub(super) async fn get(
     Ok((headers, Body::from_stream(parts)).into_response())
 }
 
-async fn readings(api: &Api, organisation: Uuid) -> Result<(Vec<Reading>, Vec<Gauge>), Problem> {
+async fn readings(
+    api: &Api,
+    organisation: OrganisationId,
+) -> Result<(Vec<Reading>, Vec<Gauge>), Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let (mut readings, mut after) = (Vec::new(), String::new());
@@ -61,15 +65,16 @@ async fn readings(api: &Api, organisation: Uuid) -> Result<(Vec<Reading>, Vec<Ga
         let page = monitors::page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
         let Some(last) = page.last() else { break };
         after.clone_from(&last.spec.name);
-        let ids: Vec<Uuid> = page.iter().map(|monitor| monitor.id).collect();
+        let ids: Vec<MonitorId> = page.iter().map(|monitor| monitor.id).collect();
         let mut recent = states::recent(&mut tx, organisation, &ids).await?;
         let results = results::current(&mut tx, organisation, ids).await?;
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
             let own = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
             info.add_info(&own, &monitor.spec.labels);
-            let regions = results.range((monitor.id, Uuid::nil())..=(monitor.id, Uuid::max()));
+            let regions =
+                results.range((monitor.id, RegionId::nil())..=(monitor.id, RegionId::max()));
             let recent = recent.remove(&monitor.id).unwrap_or_default();
-            let age_ms = u64::try_from(now - monitor.created_at).unwrap_or(0);
+            let age_ms = u64::try_from((now - monitor.created_at).as_millis()).unwrap_or(0);
             let rounds = u128::from(age_ms) / monitor.spec.interval.0.as_millis().max(1);
             let (rounds, policy) =
                 (u32::try_from(rounds).unwrap_or(u32::MAX), &monitor.spec.policy);
@@ -90,13 +95,15 @@ fn reading(
     monitor: &Monitor,
     result: &CurrentResult,
     good_share: Option<f64>,
-    now: i64,
+    now: Timestamp,
 ) -> Option<Reading> {
-    let age = now.saturating_sub(result.started_us / 1_000);
-    if u128::try_from(age).unwrap_or(0) > monitor.spec.stale_after().as_millis().into() {
+    let age = now.saturating_since(result.started_us.to_millis());
+    if u128::try_from(age.as_millis()).unwrap_or(0) > monitor.spec.stale_after().as_millis().into()
+    {
         return None;
     }
-    let took = result.ended_us.saturating_sub(result.started_us).max(0).unsigned_abs();
+    let took =
+        result.ended_us.saturating_since(result.started_us).as_micros().max(0).unsigned_abs();
     let details = result.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
     let newest = Newest {
         kind: monitor.spec.kind,

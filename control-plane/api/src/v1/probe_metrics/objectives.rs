@@ -1,10 +1,11 @@
 //! The series of objectives.
 
 use hyperverge_api_types::ErrorBudget;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::probe_metrics::Gauge;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::objectives::{self, StoredObjective};
 use hyperverge_control_store::{StoreError, Tx, definitions};
-use uuid::Uuid;
 
 type Figure = fn(&ErrorBudget) -> Option<f64>;
 
@@ -19,8 +20,8 @@ const BUDGET_GAUGES: [(&str, &str, Figure); 3] = [
 /// An objective without data has only its target and its info series.
 pub(super) async fn gauges(
     tx: &mut Tx,
-    organisation: Uuid,
-    now: i64,
+    organisation: OrganisationId,
+    now: Timestamp,
 ) -> Result<Vec<Gauge>, StoreError> {
     let all: Vec<StoredObjective> = definitions::find(tx, organisation, None).await?;
     let states = objectives::states(tx, organisation, &all, now).await?;

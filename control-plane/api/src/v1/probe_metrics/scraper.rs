@@ -9,13 +9,13 @@ use axum::extract::FromRequestParts;
 use http::request::Parts;
 use hyperverge_api_types::Credentials;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::email;
 use hyperverge_control_store::users::{self, User};
-use uuid::Uuid;
 
 /// The organisation of a caller with a token or with HTTP basic authentication.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Scraper(pub(super) Uuid);
+pub(super) struct Scraper(pub(super) OrganisationId);
 
 impl FromRequestParts<Api> for Scraper {
     type Rejection = Problem;

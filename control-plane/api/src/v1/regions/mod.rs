@@ -6,7 +6,7 @@ mod patch;
 mod retire;
 
 use crate::from_stored::FromStored;
-use crate::{Api, Timestamp};
+use crate::{Api, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_store::regions::Region;
 use utoipa_axum::router::OpenApiRouter;
@@ -21,10 +21,10 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 impl FromStored<Region> for types::Region {
     fn from_stored(region: Region) -> Self {
         Self {
-            id: region.id,
+            id: region.id.as_uuid(),
             name: region.name,
-            created_at: Timestamp(region.created_at),
-            first_agent_at: region.first_agent_at.map(Timestamp),
+            created_at: ApiTimestamp::from(region.created_at),
+            first_agent_at: region.first_agent_at.map(ApiTimestamp::from),
             agents: region.agents,
             private: region.is_private,
         }

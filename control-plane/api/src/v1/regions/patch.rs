@@ -10,6 +10,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::{Diff, Field};
+use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::regions::{self, Region};
@@ -24,7 +25,7 @@ const REGIONS: NameList = (|names| Field::Regions(names), |spec| &mut spec.regio
 pub(super) async fn patch(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<RegionId>,
     body: JsonBody,
 ) -> Result<Json<types::Region>, Problem> {
     let types::RegionPatch { name, private } = body.read()?;

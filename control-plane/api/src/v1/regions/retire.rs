@@ -5,6 +5,7 @@ use crate::input::Id;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_store::{audit, monitors, regions};
 
 /// How many monitors the error names.
@@ -17,7 +18,7 @@ const NAMED: usize = 5;
 pub(super) async fn retire(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<RegionId>,
 ) -> Result<StatusCode, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;

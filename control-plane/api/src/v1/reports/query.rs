@@ -9,12 +9,13 @@ use hyperverge_control_core::calendar::{Calendar, CalendarUnit};
 use hyperverge_control_core::notification::suppression::line_problem;
 use hyperverge_control_core::notification::{ANY, check_time_zone};
 use hyperverge_control_core::status_page::TITLE_CHARS;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::reports::{CsvTable, ReportRequest};
 use hyperverge_protocol::names::to_slug;
 use serde::Deserialize;
 use std::ops::Range;
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
 /// The period, the monitors and the form of a report.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -66,7 +67,7 @@ impl ReportQuery {
         }
     }
 
-    pub(super) fn request(&self, now: i64) -> Result<ReportRequest, Problem> {
+    pub(super) fn request(&self, now: Timestamp) -> Result<ReportRequest, Problem> {
         let text = |text: &Option<String>| {
             text.as_deref().map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned)
         };
@@ -100,11 +101,12 @@ impl ReportQuery {
     }
 
     /// It ends now at the latest.
-    fn period(&self, calendar: &Calendar, now: i64) -> Result<Range<i64>, Problem> {
+    fn period(&self, calendar: &Calendar, now: Timestamp) -> Result<Range<Timestamp>, Problem> {
         let moment = |field: &str, text: &str| {
             let rule = "must be a date or a time, such as 2026-03-01 or 2026-03-01 12:00";
             let present = text.trim().eq_ignore_ascii_case("now").then_some(now);
             timestamp::parse_in(text, calendar)
+                .map(Timestamp::from_millis)
                 .or(present)
                 .ok_or_else(|| Problem::field(field, rule))
         };
@@ -114,7 +116,7 @@ impl ReportQuery {
                 let first = timestamp::parse_in(&format!("{}-01", month.trim()), calendar);
                 let first = first
                     .ok_or_else(|| Problem::field("month", "must be a month such as 2026-03"))?;
-                ("month", calendar.period(CalendarUnit::Month, first))
+                ("month", calendar.period(CalendarUnit::Month, Timestamp::from_millis(first)))
             }
             (Some(_), ..) => {
                 return Err(Problem::field("month", "cannot be used with `from` or `to`"));

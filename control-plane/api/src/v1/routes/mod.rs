@@ -10,17 +10,19 @@ use crate::limits;
 use crate::page::{Page, PageQuery, Paged};
 use crate::precondition::{IfMatch, etag, with_source};
 use crate::resource::{self, Context, View};
-use crate::{Api, Problem, Timestamp, returned};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, returned};
 use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::ids::RouteId;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
 use hyperverge_control_core::notification::limits::ESCALATION_STEPS;
 use hyperverge_control_core::notification::route::{Match, Route};
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
 use hyperverge_control_store::{StoreError, Table, Tx, channels};
 use hyperverge_protocol::json::joined;
@@ -30,7 +32,6 @@ use serde::Deserialize;
 use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -112,7 +113,7 @@ impl View for types::Route {
     fn change(
         row: &mut StoredRoute,
         change: RouteChange,
-        _: i64,
+        _: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         let route = row.route.clone();
         row.route = Route {
@@ -144,7 +145,7 @@ impl View for types::Route {
     async fn show(at: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
         let owners = at.owners("Route", &rows).await?;
         let show = |stored: StoredRoute| Self {
-            id: stored.id,
+            id: stored.id.as_uuid(),
             source: owners.get(&stored.id).cloned(),
             name: stored.route.name,
             matches: stored.route.matches.into(),
@@ -152,8 +153,8 @@ impl View for types::Route {
             escalate: stored.route.escalate.into(),
             hours: stored.route.hours.into(),
             revision: stored.revision,
-            created_at: Timestamp(stored.created_at),
-            updated_at: Timestamp(stored.updated_at),
+            created_at: ApiTimestamp::from(stored.created_at),
+            updated_at: ApiTimestamp::from(stored.updated_at),
         };
         Ok(rows.into_iter().map(show).collect())
     }
@@ -195,7 +196,7 @@ async fn create(
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<RouteId>,
 ) -> Result<Response, Problem> {
     resource::get::<types::Route>(&api, caller, id).await
 }
@@ -208,7 +209,7 @@ async fn get(
 async fn put(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<RouteId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -231,7 +232,7 @@ async fn put(
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<RouteId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -248,7 +249,7 @@ async fn patch(
 async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<RouteId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
@@ -270,12 +271,14 @@ async fn end(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Proble
 pub(super) struct Routes;
 
 impl Applied for Routes {
+    type Id = RouteId;
+
     async fn put(
         tx: &mut Tx,
         _: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<Uuid>,
+        present: Option<RouteId>,
     ) -> Result<Put, Problem> {
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
@@ -292,7 +295,7 @@ impl Applied for Routes {
         resource::put::<types::Route>((tx, caller), name, present, (new, change)).await
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+    async fn end(tx: &mut Tx, caller: Caller, id: RouteId) -> Result<Option<String>, Problem> {
         let Some(row) = ROUTES.lock(tx, caller.organisation, id).await? else { return Ok(None) };
         let name = row.route.name.clone();
         end(tx, caller, row).await?;

@@ -9,16 +9,17 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_api_types::RouteRecipients;
 use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::check_labels;
 use hyperverge_control_core::notification::has_labels;
 use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
 use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{Tx, channels, monitors, routes, suppressions};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
-use uuid::Uuid;
 
 /// Shows who would be notified of an incident. Sends nothing.
 #[utoipa::path(post, path = "/routes/test", tag = "notification", operation_id = "test_routes",
@@ -33,7 +34,7 @@ pub(super) async fn test(
     let mut tx = api.shared.store.read().await?;
     let at = asked.value.at;
     let (facts, notify) = facts(&mut tx, organisation, asked).await?;
-    let now = at.map_or(tx.now().await?, |at| at.0);
+    let now = at.map_or(tx.now().await?, Timestamp::from);
     let suppressions = suppressions::active(&mut tx, organisation, now).await?;
     let mut routes = routes::all(&mut tx, organisation).await?;
     // Unusual latency has an incident for the labels of each route, and the test stands for all.
@@ -86,7 +87,7 @@ pub(super) async fn test(
 
 async fn facts(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     asked: Draft<types::RouteTest>,
 ) -> Result<(Facts, Vec<String>), Problem> {
     let mut broken = Vec::new();
@@ -121,7 +122,7 @@ async fn facts(
     Ok((Facts { subject, name, labels, severity, verdict, scope }, notify))
 }
 
-fn judge(route: Route, facts: &Facts, now: i64) -> types::RouteOutcome {
+fn judge(route: Route, facts: &Facts, now: Timestamp) -> types::RouteOutcome {
     let mut reasons: Vec<String> =
         route.matches.mismatches(facts).iter().map(ToString::to_string).collect();
     if route.applies_since(now).is_none() {

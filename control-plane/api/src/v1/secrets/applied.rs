@@ -9,11 +9,11 @@ use crate::v1::apply::Put;
 use crate::{Api, Problem, returned};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Diff;
+use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_services::secrets::SourceValues;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::named_secrets::SECRETS;
-use uuid::Uuid;
 
 pub(in crate::v1) struct Secrets;
 
@@ -24,7 +24,7 @@ impl Secrets {
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        (present, values): (Option<Uuid>, &SourceValues),
+        (present, values): (Option<SecretId>, &SourceValues),
     ) -> Result<Put, Problem> {
         let (organisation, draft) =
             (caller.organisation, body.copied::<types::NewNamedSecret>(&returned::SECRET)?);
@@ -46,7 +46,7 @@ impl Secrets {
     pub(in crate::v1) async fn end(
         tx: &mut Tx,
         caller: Caller,
-        id: Uuid,
+        id: SecretId,
     ) -> Result<Option<String>, Problem> {
         let Some(row) = SECRETS.lock(tx, caller.organisation, id).await? else { return Ok(None) };
         if caller.role < Role::Admin {

@@ -9,9 +9,9 @@ use crate::{Api, Problem, returned};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_core::people::Caller;
 use serde::de::DeserializeOwned;
-use uuid::Uuid;
 
 /// Replaces a named secret. Without `value` and `source`, it keeps its value.
 #[utoipa::path(put, path = "/secrets/{id}", tag = "monitors", operation_id = "replace_secret",
@@ -21,7 +21,7 @@ use uuid::Uuid;
 pub(super) async fn put(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SecretId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -36,7 +36,7 @@ pub(super) async fn put(
 pub(super) async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<SecretId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -46,7 +46,7 @@ pub(super) async fn patch(
 async fn change<T: DeserializeOwned + Into<SecretChange>>(
     api: &Api,
     caller: Caller,
-    id: Uuid,
+    id: SecretId,
     preconditions: &IfMatch,
     body: &JsonBody,
 ) -> Result<Response, Problem> {

@@ -10,11 +10,11 @@ use crate::{Api, Problem, returned};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::secrets::SourceValues;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
 use hyperverge_protocol::json::Draft;
-use uuid::Uuid;
 
 /// Creates a named secret. A `source` is read at once, and refused if that fails.
 #[utoipa::path(post, path = "/secrets", tag = "monitors", operation_id = "create_secret",
@@ -40,7 +40,7 @@ pub(super) async fn create(
 pub(super) async fn insert(
     tx: &mut Tx,
     api: &Api,
-    organisation: Uuid,
+    organisation: OrganisationId,
     draft: Draft<types::NewNamedSecret>,
     values: &SourceValues,
 ) -> Result<types::Secret, Problem> {

@@ -7,6 +7,7 @@ use crate::precondition::IfMatch;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::named_secrets::{self, StoredSecret};
 use hyperverge_control_store::{Tx, audit};
@@ -19,7 +20,7 @@ use hyperverge_control_store::{Tx, audit};
 pub(super) async fn delete(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Id(id): Id,
+    Id(id): Id<SecretId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;

@@ -16,11 +16,12 @@ pub(super) use unstored::unstored;
 
 use crate::limits::LISTED_USES;
 use crate::precondition::{digest, etag_in_state};
-use crate::{Api, Problem, Timestamp};
+use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_services::secrets::{Managers, SourceValues};
@@ -29,7 +30,6 @@ use hyperverge_control_store::{StoreError, Tx};
 use serde_json::json;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(read::list, create::create)).routes(routes!(
@@ -42,25 +42,25 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 
 async fn show(
     tx: &mut Tx,
-    organisation: Uuid,
+    organisation: OrganisationId,
     row: StoredSecret,
 ) -> Result<types::Secret, StoreError> {
     let owners = uses::owners(tx, organisation, row.id, LISTED_USES).await?.into_iter();
     let used_by = owners.map(|uses::Owner { kind, id, name }| types::SecretUse { kind, id, name });
     Ok(types::Secret {
-        id: row.id,
+        id: row.id.as_uuid(),
         uses: uses::count(tx, organisation, row.id).await?,
         used_by: used_by.collect(),
         name: row.name,
         hosts: row.hosts,
         source: row.source,
-        value_changed_at: Timestamp(row.value_changed_at),
-        refreshed_at: row.refreshed_at.map(Timestamp),
-        failing_since: row.failing_since.map(Timestamp),
+        value_changed_at: ApiTimestamp::from(row.value_changed_at),
+        refreshed_at: row.refreshed_at.map(ApiTimestamp::from),
+        failing_since: row.failing_since.map(ApiTimestamp::from),
         failure: row.failure,
         revision: row.revision,
-        created_at: Timestamp(row.created_at),
-        updated_at: Timestamp(row.updated_at),
+        created_at: ApiTimestamp::from(row.created_at),
+        updated_at: ApiTimestamp::from(row.updated_at),
     })
 }
 
@@ -71,7 +71,11 @@ fn answer(secret: &types::Secret) -> Response {
 }
 
 /// Locks the secret until the commit, and returns it.
-async fn lock(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<StoredSecret, Problem> {
+async fn lock(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: SecretId,
+) -> Result<StoredSecret, Problem> {
     SECRETS.lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("secret"))
 }
 
@@ -89,8 +93,8 @@ pub(super) async fn fetch(api: &Api, caller: Caller, sources: Vec<String>) -> So
 /// Returns an error if monitors or channels use the secret.
 async fn require_unused(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    organisation: OrganisationId,
+    id: SecretId,
     what: &str,
 ) -> Result<(), Problem> {
     const SHOWN: i64 = 5;

@@ -8,6 +8,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_store::named_secrets::SECRETS;
 
 /// Lists named secrets without their values, the oldest first.
@@ -34,7 +35,7 @@ pub(super) async fn list(
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<SecretId>,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
     let row = SECRETS

@@ -1,12 +1,12 @@
 //! Finds the secrets that a new or changed monitor or channel refers to.
 
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::ids::{Id, OrganisationId, SecretId};
 use hyperverge_control_core::secrets::named::{NamedSecrets, USED, is_name};
 use hyperverge_control_store::named_secrets::{self, uses};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
-use uuid::Uuid;
 
 /// Fields with the names of the secrets that they refer to, in lower case.
 type References = BTreeSet<(String, String)>;
@@ -14,7 +14,7 @@ type References = BTreeSet<(String, String)>;
 /// The secrets of a monitor or channel.
 #[derive(Debug, Default)]
 pub(in crate::v1) struct Used {
-    pub(in crate::v1) ids: Vec<Uuid>,
+    pub(in crate::v1) ids: Vec<SecretId>,
     pub(in crate::v1) secrets: NamedSecrets,
     pub(in crate::v1) problems: Vec<FieldProblem>,
 }
@@ -24,9 +24,9 @@ pub(in crate::v1) struct Used {
 pub(in crate::v1) async fn used(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
+    organisation: OrganisationId,
     wanted: &References,
-    stored: Option<(Uuid, References)>,
+    stored: Option<(impl Id, References)>,
 ) -> Result<Used, StoreError> {
     let mut used = Used::default();
     let known = match &stored {

@@ -5,10 +5,12 @@ use crate::input::or_default;
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Diff;
+use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::secrets::named::{NAME_RULE, is_name, normal_hosts, normal_value};
 use hyperverge_control_core::secrets::source::SecretSource;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::secrets::{RenewError, SourceValues, renew_owners};
 use hyperverge_control_store::audit::{self, Act, Changes};
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
@@ -16,7 +18,6 @@ use hyperverge_control_store::{Record, Tx};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// The fields to change. Others keep their values. An editor can change only `value`.
 #[derive(Deserialize, utoipa::ToSchema)]
@@ -86,7 +87,7 @@ pub(super) async fn revise(
 pub(in crate::v1) async fn pass_on(
     tx: &mut Tx,
     api: &Api,
-    secret: (Uuid, Uuid),
+    secret: (OrganisationId, SecretId),
     changes: &Changes,
 ) -> Result<(), Problem> {
     let [has_hosts, has_value] = ["hosts", "value"].map(|field| changes.contains_key(field));
@@ -102,10 +103,10 @@ pub(in crate::v1) async fn pass_on(
 /// The row after a change, or every rule that the change breaks.
 pub(super) fn changed(
     api: &Api,
-    organisation: Uuid,
+    organisation: OrganisationId,
     mut row: StoredSecret,
     draft: Draft<SecretChange>,
-    (values, now): (&SourceValues, i64),
+    (values, now): (&SourceValues, Timestamp),
 ) -> Result<StoredSecret, Problem> {
     let (change, mut problems) = (&draft.value, Vec::new());
     row.name = change.name.as_deref().map_or(row.name, |name| name.trim().to_owned());
@@ -128,7 +129,7 @@ fn new_value(
     row: &mut StoredSecret,
     change: &SecretChange,
     values: &SourceValues,
-    now: i64,
+    now: Timestamp,
 ) -> Result<Option<String>, FieldProblem> {
     let source =
         change.source.as_ref().unwrap_or(&row.source).as_deref().map(str::parse::<SecretSource>);

@@ -6,23 +6,25 @@ use crate::input::JsonBody;
 use crate::v1::apply::{Applied, Put};
 use crate::{Api, Problem, resource};
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::status_pages::STATUS_PAGES;
 use hyperverge_protocol::names::to_slug;
 use serde_json::Value;
-use uuid::Uuid;
 
 pub(in crate::v1) struct StatusPages;
 
 impl Applied for StatusPages {
+    type Id = StatusPageId;
+
     async fn put(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<Uuid>,
+        present: Option<StatusPageId>,
     ) -> Result<Put, Problem> {
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
@@ -61,7 +63,7 @@ impl Applied for StatusPages {
         resource::put::<types::StatusPage>((tx, caller), name, Some(row), body).await
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+    async fn end(tx: &mut Tx, caller: Caller, id: StatusPageId) -> Result<Option<String>, Problem> {
         let Some(row) = STATUS_PAGES.lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };

@@ -6,6 +6,7 @@ use crate::returned::{self, ClientRevision};
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::{
     Appearance, MaintenanceNotice, PageLink, PagePassword, PublicRegion, StatusPage,
 };
@@ -14,7 +15,6 @@ use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// A new status page.
 #[derive(Deserialize, utoipa::ToSchema)]
@@ -170,7 +170,7 @@ pub(super) async fn new_page(api: &Api, body: &JsonBody) -> Result<Draft<PageBod
 pub(super) async fn page_change(
     api: &Api,
     body: &JsonBody,
-    id: Uuid,
+    id: StatusPageId,
     stored: Option<&PagePassword>,
 ) -> Result<(ClientRevision, Draft<StatusPageChange>), Problem> {
     let (seen, mut change) = body.returned::<StatusPageChange>(&returned::STATUS_PAGE, id)?;

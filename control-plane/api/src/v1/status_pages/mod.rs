@@ -20,6 +20,7 @@ use axum::response::Response;
 use body::{PageBody, StatusPageChange, new_page, page_change};
 use http::StatusCode;
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_services::status;
@@ -98,7 +99,7 @@ async fn preview(
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Id(id): Id,
+    Id(id): Id<StatusPageId>,
 ) -> Result<Response, Problem> {
     resource::get::<types::StatusPage>(&api, caller, id).await
 }
@@ -111,7 +112,7 @@ async fn get(
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<StatusPageId>,
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -133,7 +134,7 @@ async fn patch(
 async fn delete(
     State(api): State<Api>,
     Editor(caller): Editor,
-    Id(id): Id,
+    Id(id): Id<StatusPageId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;

@@ -3,12 +3,13 @@
 use super::body::{PageBody, StatusPageChange, each};
 use crate::precondition::{digest, etag, etag_in_state, with_source};
 use crate::resource::{self, Context, View};
-use crate::{Problem, Timestamp, limits};
+use crate::{Problem, Timestamp as ApiTimestamp, limits};
 use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::{StatusPage, renamed_parts};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
 use hyperverge_control_store::{StoreError, Table, Tx, monitors, references, regions};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
@@ -32,7 +33,7 @@ impl View for types::StatusPage {
     fn change(
         row: &mut StoredPage,
         change: StatusPageChange,
-        _: i64,
+        _: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         row.page = change.applied(row.page.clone());
         Ok(Vec::new())
@@ -86,7 +87,7 @@ impl View for types::StatusPage {
         let owners = at.owners("StatusPage", &rows).await?;
         let show = |stored: StoredPage| Self {
             source: owners.get(&stored.id).cloned(),
-            id: stored.id,
+            id: stored.id.as_uuid(),
             unknown_monitors: stored.page.monitors().into_iter().filter(is_unknown).collect(),
             name: stored.page.name,
             title: stored.page.title,
@@ -94,7 +95,7 @@ impl View for types::StatusPage {
             host: stored.page.host,
             networks: stored.page.networks.into(),
             password: stored.page.password.as_ref().map(|_| MARKER.to_owned()),
-            password_changed_at: stored.page.password.map(|it| Timestamp(it.set_at)),
+            password_changed_at: stored.page.password.map(|it| ApiTimestamp::from(it.set_at)),
             parts: each::<_, types::StatusPagePart>(stored.page.ungrouped).into(),
             groups: each::<_, types::StatusPageGroup>(stored.page.groups).into(),
             response_times: stored.page.response_times.into(),
@@ -104,8 +105,8 @@ impl View for types::StatusPage {
             links: stored.page.appearance.links.into(),
             embed_in: stored.page.appearance.embed_in,
             revision: stored.revision,
-            created_at: Timestamp(stored.created_at),
-            updated_at: Timestamp(stored.updated_at),
+            created_at: ApiTimestamp::from(stored.created_at),
+            updated_at: ApiTimestamp::from(stored.updated_at),
         };
         Ok(rows.into_iter().map(show).collect())
     }

@@ -4,7 +4,9 @@ use crate::support::people::{NEXT, token_of};
 use crate::support::provider::{Company, person};
 use http::Method;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{EnrollmentTokenId, UserId};
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::links::{self, Link, RESET};
 use hyperverge_control_store::tokens;
@@ -44,11 +46,11 @@ struct Credentials {
     session: Value,
     tokens: [String; 2],
     invitations: Vec<String>,
-    enrollment_tokens: Vec<Uuid>,
+    enrollment_tokens: Vec<EnrollmentTokenId>,
     reset: String,
 }
 
-async fn issue_everything(company: &Company, id: Uuid, email: &str) -> Credentials {
+async fn issue_everything(company: &Company, id: UserId, email: &str) -> Credentials {
     let app = &company.app;
     let session = app.login(email).await;
     let access = session["access_token"].as_str().unwrap();
@@ -56,7 +58,7 @@ async fn issue_everything(company: &Company, id: Uuid, email: &str) -> Credentia
     let second = company.api_token(&first, "admin").await;
     let (mut invitations, mut enrollment_tokens) = (Vec::new(), Vec::new());
     for bearer in [access, &second] {
-        let body = json!({ "email": format!("{}@example.com", clock::new_id()), "role": "viewer" });
+        let body = json!({ "email": format!("{}@example.com", clock::new_id::<Uuid>()), "role": "viewer" });
         invitations.push(token_of(
             &app.post("/api/v1/people", bearer, body).await.expect(201).json()["invitation"],
         ));
@@ -65,8 +67,14 @@ async fn issue_everything(company: &Company, id: Uuid, email: &str) -> Credentia
     }
     let (reset, hash) = opaque::LINK.mint(&mut clock::rng());
     let (organisation_id, email, role) = (company.organisation, email.to_owned(), Role::Admin);
-    let link =
-        Link { organisation_id, email, role, created_by: id, created_at: 0, expires_at: i64::MAX };
+    let link = Link {
+        organisation_id,
+        email,
+        role,
+        created_by: id,
+        created_at: Timestamp::UNIX_EPOCH,
+        expires_at: Timestamp::MAX,
+    };
     let mut tx = app.shared.store.begin().await.unwrap();
     links::put(&mut tx, RESET, &link, hash).await.unwrap();
     tx.commit().await.unwrap();

@@ -9,6 +9,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Redirect, Response};
 use http::HeaderMap;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::people::Refusal;
 use hyperverge_control_services::auth::oidc::{self, Arrival, Journey, Provider};
 use hyperverge_control_services::notify::send_account_mail_later;
@@ -17,7 +18,6 @@ use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, login_sessions, organisations};
 use hyperverge_logging::warn;
 use serde::Deserialize;
-use uuid::Uuid;
 
 /// Error codes of RFC 6749, each in words.
 const REFUSALS: [(&str, &str); 4] = [
@@ -122,7 +122,7 @@ async fn finish(
 /// The person who asked for a link, if their session goes on.
 async fn linking_person(
     tx: &mut Tx,
-    linking: Option<(Uuid, Uuid, Uuid)>,
+    linking: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<Option<User>, Problem> {
     let Some((organisation, user, family)) = linking else { return Ok(None) };
     let standing = login_sessions::standing(tx, organisation, user, family).await?;

@@ -12,10 +12,10 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::HeaderMap;
 use hyperverge_control_base::one_host::OneHost;
+use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_services::auth::oidc::{Journey, Provider};
 use hyperverge_control_store::organisations;
 use serde::Serialize;
-use uuid::Uuid;
 
 const PLACE: &[u8] = b"oidc-journey";
 
@@ -59,7 +59,7 @@ pub(super) async fn begin(State(api): State<Api>) -> Result<Response, Problem> {
 /// The cookie and the URL with which a browser goes to the provider.
 pub(in crate::v1) async fn begin_journey(
     api: &Api,
-    linking: Option<(Uuid, Uuid, Uuid)>,
+    linking: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<(HeaderMap, String), Problem> {
     let provider = Provider::discover(&api.shared)
         .await

@@ -7,14 +7,14 @@ use axum::body::Body;
 use futures_util::stream;
 use hyperverge_api_types::{MissingRegion, TestResult, TestedMonitor};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_store::trials;
 use hyperverge_protocol::monitor::Quorum;
-use uuid::Uuid;
 
 /// A monitor whose agents were asked.
 pub(super) struct Waiting {
     /// The id of its trial.
-    pub(super) id: Uuid,
+    pub(super) id: TrialId,
     pub(super) item: TestedMonitor,
     pub(super) quorum: Quorum,
     pub(super) trace_url: Option<String>,
@@ -25,8 +25,8 @@ pub(super) struct Waiting {
 /// A running test.
 pub(super) struct Progress {
     pub(super) api: Api,
-    pub(super) organisation: Uuid,
-    pub(super) test_id: Uuid,
+    pub(super) organisation: OrganisationId,
+    pub(super) test_id: TrialId,
     pub(super) total: usize,
     /// Those that the client has not got yet.
     pub(super) ended: Vec<TestedMonitor>,

@@ -4,6 +4,7 @@ use crate::input::JsonBody;
 use crate::problem::shortened;
 use crate::{Api, Problem, returned};
 use hyperverge_api_types::{NewTest, TESTED_MONITORS};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::monitors_found::{self, Filter};
@@ -12,7 +13,6 @@ use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// A monitor to check.
 pub(super) struct Selected {
@@ -20,14 +20,14 @@ pub(super) struct Selected {
     /// It may have markers in place of secrets.
     pub(super) draft: Result<Draft<MonitorSpec>, Vec<FieldProblem>>,
     /// The stored monitor of that name, with its secrets.
-    pub(super) stored: Option<(Uuid, MonitorSpec)>,
+    pub(super) stored: Option<(MonitorId, MonitorSpec)>,
 }
 
 /// Returns an error if a name is unknown, or if there are no monitors or too many.
 pub(super) async fn select(
     tx: &mut Tx,
     api: &Api,
-    organisation: Uuid,
+    organisation: OrganisationId,
     wanted: NewTest,
 ) -> Result<Vec<Selected>, Problem> {
     let too_many =
@@ -80,7 +80,11 @@ pub(super) async fn select(
     }
 }
 
-async fn find(tx: &mut Tx, organisation: Uuid, named: &str) -> Result<Option<Monitor>, Problem> {
+async fn find(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    named: &str,
+) -> Result<Option<Monitor>, Problem> {
     let id = names::MONITORS.id(tx, organisation, named).await?.or(named.parse().ok());
     let Some(id) = id else { return Ok(None) };
     Ok(monitors::get(tx, organisation, id).await?)
