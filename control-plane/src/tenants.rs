@@ -5,12 +5,12 @@
 //! from the command line, nobody else can register as the owner.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::{Role, email, organisation_name};
 use hyperverge_control_services::auth::password::{self, PasswordError, Passwords};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, StoreError, organisations};
 use hyperverge_protocol::problem::FieldProblem;
-use uuid::Uuid;
 
 /// Why there is no new organisation.
 #[derive(Debug, thiserror::Error)]
@@ -31,7 +31,7 @@ pub async fn create(
     name: &str,
     owner_email: &str,
     password: String,
-) -> Result<Uuid, CreateError> {
+) -> Result<OrganisationId, CreateError> {
     let name = organisation_name(name).map_err(CreateError::Input)?;
     let email = email::normalise(owner_email).map_err(CreateError::Input)?;
     password::check(&password).map_err(CreateError::Input)?;

@@ -5,15 +5,17 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{Store, StoreError, leases};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{SignalKind, signal};
-use uuid::Uuid;
 
 /// One write, as every task does it.
 async fn write(store: &Store) -> Result<(), StoreError> {
     let mut tx = store.begin().await?;
-    leases::acquire(&mut tx, Uuid::nil(), "test", clock::new_id(), 0).await?;
+    leases::acquire(&mut tx, OrganisationId::nil(), "test", clock::new_id(), TimeDelta::ZERO)
+        .await?;
     tx.commit().await
 }
 

@@ -17,6 +17,7 @@ use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
 use std::io::Write;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use uuid::Uuid;
 
 /// What [`create`] wrote.
 #[derive(Debug)]
@@ -69,7 +70,7 @@ pub async fn stream(
 ) -> Result<Created, BackupError> {
     let file = match place::sqlite_file(settings.database.url.expose()) {
         Some(database) => place::beside(&database, ".backup-stream"),
-        None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id())),
+        None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id::<Uuid>())),
     };
     let mut created = create(settings, &file, true, passphrase).await?;
     let mut backup = File::open(&file).map_err(io_error(&file))?;

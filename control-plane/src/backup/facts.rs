@@ -2,6 +2,7 @@
 
 use super::keys::SealedKeys;
 use super::{BackupError, database_error};
+use hyperverge_control_core::time::Timestamp;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode};
 use sqlx::{Connection, Row, SqliteConnection};
 use std::path::Path;
@@ -41,7 +42,7 @@ impl Holds {
 pub(super) struct Facts {
     pub(super) program_version: String,
     /// Ms since the Unix epoch.
-    pub(super) created_at: i64,
+    pub(super) created_at: Timestamp,
     pub(super) holds: Holds,
     pub(super) keys: SealedKeys,
 }
@@ -61,7 +62,10 @@ impl Facts {
         let old = sqlx::query("DROP TABLE IF EXISTS hyperverge_backup");
         old.execute(&mut file).await.map_err(failed())?;
         sqlx::query(TABLE).execute(&mut file).await.map_err(failed())?;
-        let row = sqlx::query(ROW).bind(FORMAT).bind(&self.program_version).bind(self.created_at);
+        let row = sqlx::query(ROW)
+            .bind(FORMAT)
+            .bind(&self.program_version)
+            .bind(self.created_at.as_millis());
         let row = row.bind(self.holds.as_str()).bind(&self.keys.salt).bind(&self.keys.sealed);
         row.execute(&mut file).await.map_err(failed())?;
         file.close().await.map_err(failed())
@@ -83,7 +87,7 @@ impl Facts {
         let holds = [Holds::Database, Holds::Keys].into_iter().find(|one| one.as_str() == holds);
         let facts = Self {
             program_version: version,
-            created_at: row.try_get("created_at").map_err(no_backup)?,
+            created_at: Timestamp::from_millis(row.try_get("created_at").map_err(no_backup)?),
             holds: holds.ok_or_else(|| unusable("holds something unknown"))?,
             keys: SealedKeys {
                 salt: row.try_get("salt").map_err(no_backup)?,

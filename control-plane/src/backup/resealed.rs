@@ -1,5 +1,6 @@
 //! The result of encrypting all secrets with another key.
 
+use hyperverge_control_core::ids::OrganisationId;
 use uuid::Uuid;
 
 /// What was encrypted again, and what was not.
@@ -16,7 +17,7 @@ pub struct Unreadable {
     pub kind: SecretKind,
     /// The name of what it belongs to.
     pub name: String,
-    pub organisation: Uuid,
+    pub organisation: OrganisationId,
     pub id: Uuid,
 }
 

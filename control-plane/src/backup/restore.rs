@@ -44,8 +44,9 @@ pub async fn restore(
     let facts = Facts::read(file).await?;
     let keys = facts.keys.open(passphrase).ok().and_then(|texts| texts.to_keys());
     let keys = keys.ok_or_else(|| unusable("the passphrase is wrong, or the file is damaged"))?;
-    let made_at = utc(facts.created_at).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
-    let aside = utc(clock::wall_ms()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
+    let made_at = utc(facts.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+    let aside =
+        utc(clock::wall_ms().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let files = key_files(settings, &keys)?;
     let place = Place { settings, file, files, replace, aside };
     let (settled, kept) = match (facts.holds, sqlite_file(settings.database.url.expose())) {

@@ -8,6 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_api::create::sealed_answer_place;
 use hyperverge_control_base::keys::{Keys, SealError};
+use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
 use hyperverge_control_services::notify::{
     sealed_previous_place, sealed_secret_place, sealed_signer_place,
 };
@@ -67,7 +68,7 @@ struct Column {
     read: &'static str,
     write: &'static str,
     /// The purpose and row to which the encryption binds the value.
-    place: fn(Uuid, Uuid) -> String,
+    place: fn(OrganisationId, Uuid) -> String,
 }
 
 const SIGNING_SECRETS: Column = Column {
@@ -76,7 +77,7 @@ const SIGNING_SECRETS: Column = Column {
         WHERE sealed_secret IS NOT NULL",
     write: "UPDATE channels SET sealed_secret = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_secret = $4",
-    place: sealed_secret_place,
+    place: |organisation, id| sealed_secret_place(organisation, Id::from_uuid(id)),
 };
 const SIGNERS: Column = Column {
     kind: SecretKind::SigningSecret,
@@ -84,7 +85,7 @@ const SIGNERS: Column = Column {
         WHERE sealed_signer IS NOT NULL",
     write: "UPDATE channels SET sealed_signer = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_signer = $4",
-    place: sealed_signer_place,
+    place: |organisation, id| sealed_signer_place(organisation, Id::from_uuid(id)),
 };
 const PREVIOUS_KEYS: Column = Column {
     kind: SecretKind::SigningSecret,
@@ -92,7 +93,7 @@ const PREVIOUS_KEYS: Column = Column {
         WHERE sealed_previous IS NOT NULL",
     write: "UPDATE channels SET sealed_previous = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_previous = $4",
-    place: sealed_previous_place,
+    place: |organisation, id| sealed_previous_place(organisation, Id::from_uuid(id)),
 };
 const CHANNELS: Column = Column {
     kind: SecretKind::Channel,
@@ -100,7 +101,7 @@ const CHANNELS: Column = Column {
         WHERE sealed_config IS NOT NULL",
     write: "UPDATE channels SET sealed_config = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_config = $4",
-    place: sealed_config_place,
+    place: |organisation, id| sealed_config_place(organisation, Id::from_uuid(id)),
 };
 const MONITORS: Column = Column {
     kind: SecretKind::Monitor,
@@ -108,14 +109,14 @@ const MONITORS: Column = Column {
         WHERE sealed_spec IS NOT NULL",
     write: "UPDATE monitors SET sealed_spec = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_spec = $4",
-    place: sealed_spec_place,
+    place: |organisation, id| sealed_spec_place(organisation, Id::from_uuid(id)),
 };
 const NAMED_SECRETS: Column = Column {
     kind: SecretKind::NamedSecret,
     read: "SELECT organisation_id, id, name, sealed_value AS sealed FROM secrets",
     write: "UPDATE secrets SET sealed_value = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_value = $4",
-    place: sealed_value_place,
+    place: |organisation, id| sealed_value_place(organisation, Id::from_uuid(id)),
 };
 const JOBS: Column = Column {
     kind: SecretKind::Job,
@@ -124,7 +125,7 @@ const JOBS: Column = Column {
         WHERE h.sealed_key IS NOT NULL",
     write: "UPDATE heartbeats SET sealed_key = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND sealed_key = $4",
-    place: sealed_key_place,
+    place: |organisation, id| sealed_key_place(organisation, Id::from_uuid(id)),
 };
 const REFRESH_TOKENS: Column = Column {
     kind: SecretKind::RefreshToken,
@@ -133,7 +134,7 @@ const REFRESH_TOKENS: Column = Column {
         WHERE i.sealed_refresh IS NOT NULL",
     write: "UPDATE identities SET sealed_refresh = $3
         WHERE organisation_id = $1 AND user_id = $2 AND sealed_refresh = $4",
-    place: sealed_refresh_place,
+    place: |organisation, id| sealed_refresh_place(organisation, Id::from_uuid(id)),
 };
 const SECOND_FACTORS: Column = Column {
     kind: SecretKind::SecondFactor,
@@ -141,7 +142,7 @@ const SECOND_FACTORS: Column = Column {
         WHERE sealed_factor IS NOT NULL",
     write: "UPDATE users SET sealed_factor = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_factor = $4",
-    place: sealed_factor_place,
+    place: |organisation, id| sealed_factor_place(organisation, Id::from_uuid(id)),
 };
 
 async fn named(
@@ -151,7 +152,8 @@ async fn named(
     column: &Column,
 ) -> Result<(), StoreError> {
     for row in tx.fetch_all(column.read, params![]).await? {
-        let (organisation, id): (Uuid, Uuid) = (row.get("organisation_id")?, row.get("id")?);
+        let (organisation, id): (OrganisationId, Uuid) =
+            (row.get("organisation_id")?, row.get("id")?);
         let before: Vec<u8> = row.get("sealed")?;
         match rekey.turn(&(column.place)(organisation, id), &before) {
             Ok(sealed) => {
@@ -175,7 +177,7 @@ async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<
     const WRITE: &str = "UPDATE idempotency_keys SET body = $3
         WHERE organisation_id = $1 AND idempotency_key = $2";
     for row in tx.fetch_all(READ, params![]).await? {
-        let organisation: Uuid = row.get("organisation_id")?;
+        let organisation: OrganisationId = row.get("organisation_id")?;
         let key: String = row.get("idempotency_key")?;
         let sealed = STANDARD.decode(row.get::<String>("body")?).unwrap_or_default();
         // An answer that cannot be decrypted is useless, and is deleted after its day.
@@ -202,7 +204,7 @@ async fn subscribers(
         kind: SecretKind::Subscriber,
         name: id.to_string(),
         organisation,
-        id,
+        id: id.as_uuid(),
     }));
     Ok(())
 }
@@ -216,7 +218,7 @@ async fn revisions(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Resul
         ORDER BY organisation_id, monitor_id, revision LIMIT 500";
     const WRITE: &str = "UPDATE monitor_revisions SET sealed_spec = $4
         WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3 AND sealed_spec = $5";
-    let mut after = (Uuid::nil(), Uuid::nil(), 0i64);
+    let mut after = (OrganisationId::nil(), MonitorId::nil(), 0i64);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1, after.2]).await?;
         for row in &rows {
@@ -243,7 +245,7 @@ async fn parts(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<()
         WHERE organisation_id = $1 AND agent_id = $2 AND part = $3 AND sealed_payload = $5";
     const ANEW: &str = "UPDATE assignment_sets SET issued_at = 0
         WHERE organisation_id = $1 AND agent_id = $2";
-    let mut after = (Uuid::nil(), String::new(), 0i64);
+    let mut after = (OrganisationId::nil(), String::new(), 0i64);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, &after.1, after.2]).await?;
         for row in &rows {

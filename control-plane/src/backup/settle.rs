@@ -20,6 +20,7 @@ use hyperverge_control_base::keys::{KeyKind, KeyState};
 use hyperverge_control_core::incident::fleet::is_absence;
 use hyperverge_control_core::incident::{Closing, Ending};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::restored::{self, UnnotifiedIncident};
@@ -75,7 +76,11 @@ async fn keep_old_link_key(tx: &mut Tx) -> Result<bool, StoreError> {
 }
 
 /// Resolves an incident that nobody was notified of, without a notification.
-async fn end(tx: &mut Tx, unnotified: &UnnotifiedIncident, now: i64) -> Result<(), StoreError> {
+async fn end(
+    tx: &mut Tx,
+    unnotified: &UnnotifiedIncident,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     let organisation_id = unnotified.organisation_id;
     if unnotified.subject_kind == SubjectKind::Monitor {
         let Ok(monitor_id) = unnotified.subject_id.parse() else { return Ok(()) };

@@ -4,15 +4,16 @@ use super::subject::Subject;
 use hyperverge_control_core::latency::{Baseline, Rule, Slowdown};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::segments::PackedDay;
 use hyperverge_protocol::monitor::Kind;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use std::fmt::Write;
 
-const DAY_MS: i64 = DAY_US / 1_000;
+const DAY_MS: TimeDelta = DAY_US.to_millis();
 /// Generated durations do not drift, and a band that is seldom renewed lets the demo start sooner.
-const LEARNING_SPACING_MS: i64 = DAY_MS / 4;
+const LEARNING_SPACING_MS: TimeDelta = TimeDelta::from_hours(6);
 
 /// The checks of a monitor, ready to be stored.
 #[derive(Debug)]
@@ -36,27 +37,29 @@ pub(super) struct PackedSeries {
 
 pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
     let Subject { plan, range, recent_start, .. } = &subject;
-    let mut rng = SmallRng::seed_from_u64(subject.monitor_id.as_u64_pair().1);
+    let mut rng = SmallRng::seed_from_u64(subject.monitor_id.as_uuid().as_u64_pair().1);
     let (mut series, mut count, mut log) = (Vec::new(), 0, String::new());
     for (_, generator) in &subject.series {
-        let interval_ms = generator.periods.last().map_or(0, |period| period.slots.interval_ms);
+        let interval_ms =
+            generator.periods.last().map_or(TimeDelta::ZERO, |period| period.slots.interval_ms);
         let rule = Rule { spacing_ms: LEARNING_SPACING_MS, ..Rule::of(Kind::Http, interval_ms) };
         let (mut baseline, mut slowdowns) = (Baseline::default(), Vec::new());
-        let mut generate = |from: i64, until: i64| {
+        let mut generate = |from: Timestamp, until: Timestamp| {
             let checks = generator.checks(plan, &(from..until), &mut rng);
             count += checks.len();
             slowdowns.extend(checks.iter().filter_map(|it| baseline.observe(&it.row, Some(&rule))));
             for StoredCheck { row, .. } in checks.iter().filter(|_| is_logged) {
-                let (name, region, at) = (&plan.name, &generator.region, row.due_us / 1_000);
+                let (name, region, at) = (&plan.name, &generator.region, row.due_us.to_millis());
                 let (status, took) = (row.status.unwrap_or(0), row.ended_us - row.started_us);
                 writeln!(log, "{name},{region},{at},{status},{took}").ok();
             }
             checks
         };
         let mut days = Vec::new();
-        for number in day_of(range.start * 1_000)..=day_of(recent_start * 1_000) {
+        for number in day_of(range.start.to_micros())..=day_of(recent_start.to_micros()) {
             let mut day = Day::default();
-            day.add(generate(number * DAY_MS, ((number + 1) * DAY_MS).min(*recent_start)));
+            let start = Timestamp::UNIX_EPOCH + number * DAY_MS;
+            day.add(generate(start, (start + DAY_MS).min(*recent_start)));
             if !day.checks().is_empty() {
                 days.push(PackedDay::new(number, &day));
             }

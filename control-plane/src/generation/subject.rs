@@ -4,6 +4,8 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::assignment::{Slots, seat_names};
 use hyperverge_control_core::generated::{LABEL, MonitorPlan, PastPlan, Period, SeriesGenerator};
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::agents::{self, Agent, AgentFilter, AgentState};
 use hyperverge_control_store::{Tx, history, monitors, regions};
 use hyperverge_protocol::duration::Span;
@@ -11,30 +13,29 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::Range;
-use uuid::Uuid;
 
 /// A monitor whose past is generated.
 #[derive(Debug)]
 pub(super) struct Subject {
-    pub(super) organisation_id: Uuid,
-    pub(super) monitor_id: Uuid,
+    pub(super) organisation_id: OrganisationId,
+    pub(super) monitor_id: MonitorId,
     pub(super) plan: MonitorPlan,
     /// The whole past, and the start of its recent part, ms.
-    pub(super) range: Range<i64>,
-    pub(super) recent_start: i64,
+    pub(super) range: Range<Timestamp>,
+    pub(super) recent_start: Timestamp,
     /// The oldest first, each with its time in the plan.
     pub(super) revisions: Vec<Revision>,
     /// With the id of each one's region.
-    pub(super) series: Vec<(Uuid, SeriesGenerator)>,
+    pub(super) series: Vec<(RegionId, SeriesGenerator)>,
 }
 
 impl Subject {
     /// The monitors of a past that ends at `end`.
     pub(super) async fn find_all(
         tx: &mut Tx,
-        organisation_id: Uuid,
+        organisation_id: OrganisationId,
         past: &PastPlan,
-        end: i64,
+        end: Timestamp,
     ) -> Result<Vec<Self>> {
         let mut agents = BTreeMap::new();
         for region in regions::names(tx, organisation_id).await? {
@@ -69,7 +70,7 @@ impl Subject {
             edits == self.plan.edits.len(),
             "`edits` must have {edits} times, one for each edit"
         );
-        let edited = |ago: &Span| self.range.end.saturating_sub_unsigned(ago.as_millis());
+        let edited = |ago: &Span| self.range.end.saturating_sub(TimeDelta::from_std(ago.0));
         let times = std::iter::once(self.range.start).chain(self.plan.edits.iter().map(edited));
         for (revision, at) in self.revisions.iter_mut().zip(times) {
             revision.created_at = at;
@@ -126,8 +127,8 @@ impl Subject {
     }
 }
 
-pub(super) fn interval_ms(spec: &MonitorSpec) -> i64 {
-    i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX).max(1)
+pub(super) fn interval_ms(spec: &MonitorSpec) -> TimeDelta {
+    TimeDelta::from_std(spec.interval.0).max(TimeDelta::from_millis(1))
 }
 
 /// The address of a target that has one in its URL, with a port.

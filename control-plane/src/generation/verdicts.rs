@@ -7,6 +7,7 @@ use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{FoundOutage, Track, found_late};
 use hyperverge_control_core::record::{Outage, Record, Window, record};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, NewChange};
 use hyperverge_control_store::{Tx, history, record, uptime};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -16,7 +17,7 @@ use std::ops::Range;
 /// Follows the summary of a generated incident.
 const NOTE: &str = " (generated)";
 /// From the start of a check until its result changes an incident, ms.
-const DELIVERY_MS: i64 = 1_000;
+const DELIVERY_MS: TimeDelta = TimeDelta::from_secs(1);
 
 pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
     let Subject { organisation_id, monitor_id, ref range, .. } = *subject;
@@ -39,13 +40,13 @@ pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
 async fn compute(
     tx: &mut Tx,
     subject: &Subject,
-    failing: Range<i64>,
+    failing: Range<Timestamp>,
 ) -> Result<(MonitorSpec, Record)> {
     let Subject { organisation_id, monitor_id, range: ref past, .. } = *subject;
     let revision = subject.revisions.iter().rfind(|it| it.created_at <= failing.start);
     let spec = revision.context("its outage is before its creation")?.spec.clone();
     let margin = history::run_up(&spec);
-    let range = failing.start - 1..(failing.end + margin).min(past.end);
+    let range = failing.start - TimeDelta::from_millis(1)..(failing.end + margin).min(past.end);
     let read = (range.start - margin).max(past.start)..range.end;
     let mut window = Window { range, read, complete_through: past.end };
     let mut found = record::inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
@@ -71,7 +72,7 @@ async fn add_incident(
     let span = outage.started_at..ended_at;
     let found = FoundOutage { spec, span, worst: &outage.worst, delay: None, end };
     let (input, mut opened, resolved) =
-        found_late(&found, 0, opened_at).context("its outage opens no incident")?;
+        found_late(&found, TimeDelta::ZERO, opened_at).context("its outage opens no incident")?;
     opened.reasons = vec![outage.worst.arithmetic()];
     let mut incident = None;
     for (mut change, evidence, at, recovered_at) in [

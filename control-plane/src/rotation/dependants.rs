@@ -2,16 +2,16 @@
 
 use super::short;
 use hyperverge_control_base::keys::{Fingerprints, KeyKind};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::agents::{self, Agent};
 use hyperverge_control_store::tokens::{self, EnrollmentToken};
 use hyperverge_control_store::{StoreError, Tx, key_fingerprints, organisations};
-use uuid::Uuid;
 
 /// Who stops working when the old keys are retired.
 pub(super) struct Dependants {
     agents: Vec<Agent>,
     /// Tokens that can still be used, with their organisations.
-    tokens: Vec<(Uuid, EnrollmentToken)>,
+    tokens: Vec<(OrganisationId, EnrollmentToken)>,
 }
 
 impl Dependants {
@@ -51,7 +51,7 @@ impl Dependants {
             let (id, region) = (short(&agent.id), &agent.region);
             format!("  agent {id} on {host} in {region}, version {version}{offline}")
         });
-        let token = |(_, it): &(Uuid, EnrollmentToken)| {
+        let token = |(_, it): &(OrganisationId, EnrollmentToken)| {
             format!("  enrolment token {} for {}", it.id, it.region)
         };
         agents.chain(self.tokens.iter().map(token))

@@ -15,7 +15,7 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
     for kind in KeyKind::ALL {
         for key in known.iter().filter(|key| key.kind == kind) {
             let (fingerprint, state) = (short(&key.fingerprint), <&str>::from(key.state));
-            let created = utc(key.created_at).strftime("%Y-%m-%dT%H:%M:%SZ");
+            let created = utc(key.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ");
             lines.push(format!("{kind:<12}{fingerprint:<13}{state:<9}{created}"));
         }
         for next in in_state(&known, kind, KeyState::Next) {

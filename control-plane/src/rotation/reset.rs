@@ -12,6 +12,7 @@ use hyperverge_control_base::keys::{
     self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, NextKey, Seed,
 };
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::ids::{SubscriberId, UserId};
 use hyperverge_control_store::{
     Store, StoreError, Tx, key_fingerprints, params, second_factors, status_subscribers,
 };
@@ -104,8 +105,12 @@ async fn remove_useless(tx: &mut Tx, secrets: &[Unreadable]) -> Result<(), Store
         "UPDATE identities SET sealed_refresh = NULL WHERE organisation_id = $1 AND user_id = $2";
     for &Unreadable { kind, organisation, id, .. } in secrets {
         match kind {
-            SecretKind::SecondFactor => second_factors::remove(tx, organisation, id).await?,
-            SecretKind::Subscriber => drop(status_subscribers::remove(tx, organisation, id).await?),
+            SecretKind::SecondFactor => {
+                second_factors::remove(tx, organisation, UserId::from_uuid(id)).await?
+            }
+            SecretKind::Subscriber => drop(
+                status_subscribers::remove(tx, organisation, SubscriberId::from_uuid(id)).await?,
+            ),
             SecretKind::RefreshToken => drop(tx.execute(REFRESH, params![organisation, id]).await?),
             _ => {}
         }

@@ -2,6 +2,7 @@
 //! still fails notifies people anew.
 
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved};
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_plane::backup::{Settled, settle};
 use hyperverge_control_store::{deliveries, params};
 use hyperverge_test_fixtures::scene::Scene;
@@ -155,7 +156,7 @@ async fn updates_and_reports_that_waited_are_listed_and_not_sent() {
         for sql in ROWS {
             tx.execute(sql, params![scene.organisation()]).await.unwrap();
         }
-        let due_at = tx.now().await.unwrap() - 32 * 86_400_000;
+        let due_at = tx.now().await.unwrap() - TimeDelta::from_days(32);
         tx.execute("UPDATE report_schedules SET due_at = $1", params![due_at]).await.unwrap();
         tx.commit().await.unwrap();
         let mut listed = restored(&scene).await.unsent;

@@ -2,8 +2,10 @@
 
 use http::Method;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, SubscriberId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_control_store::{params, status_pages};
 use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
@@ -41,7 +43,7 @@ fn nothing() -> Value {
 }
 
 pub(crate) fn unique(prefix: &str) -> String {
-    format!("{prefix}-{}", clock::new_id().simple())
+    format!("{prefix}-{}", clock::new_id::<Uuid>().simple())
 }
 
 fn monitor() -> Value {
@@ -90,7 +92,7 @@ fn schedule() -> Value {
 /// A correction of the monitor that each organisation of [`World`] has.
 fn correction() -> Value {
     let now = clock::wall_ms();
-    json!({ "kind": "outage", "monitors": [MONITOR], "starts_at": now - 60_000, "ends_at": now, "reason": "why" })
+    json!({ "kind": "outage", "monitors": [MONITOR], "starts_at": now - TimeDelta::from_mins(1), "ends_at": now, "reason": "why" })
 }
 
 fn upload() -> Value {
@@ -393,7 +395,7 @@ fn api_token() -> Value {
     json!({ "name": unique("t"), "role": "viewer" })
 }
 
-async fn subscriber(app: &App, organisation_id: Uuid) -> Uuid {
+async fn subscriber(app: &App, organisation_id: OrganisationId) -> SubscriberId {
     let mut tx = app.shared.store.begin().await.unwrap();
     let (_, page) = status_pages::by_name(&mut tx, STATUS_PAGE).await.unwrap().unwrap();
     let new = Subscriber {
@@ -402,7 +404,7 @@ async fn subscriber(app: &App, organisation_id: Uuid) -> Uuid {
         page_id: page.id,
         kind: SubscriberKind::Email,
         address: format!("{}@example.com", unique("u")),
-        created_at: 1,
+        created_at: Timestamp::from_millis(1),
     };
     status_subscribers::add(&mut tx, &app.shared.keys, &new).await.unwrap();
     tx.commit().await.unwrap();
@@ -424,7 +426,7 @@ async fn ended_tokens(app: &App, admin: &str) -> [String; 2] {
     let path = format!("/api/v1/api-tokens/{}", revoked.0);
     app.call(Method::DELETE, &path, admin, Value::Null).await.expect(204);
     let mut tx = app.shared.store.begin().await.unwrap();
-    let id: Uuid = expired.0.parse().unwrap();
+    let id: ApiTokenId = expired.0.parse().unwrap();
     tx.execute("UPDATE api_tokens SET expires_at = 1 WHERE id = $1", params![id]).await.unwrap();
     tx.commit().await.unwrap();
     [revoked.1, expired.1]
@@ -433,7 +435,7 @@ async fn ended_tokens(app: &App, admin: &str) -> [String; 2] {
 /// Two organisations and the people of one.
 pub(crate) struct World {
     pub(crate) app: App,
-    pub(crate) organisation: Uuid,
+    pub(crate) organisation: OrganisationId,
     pub(crate) admin: String,
     pub(crate) editor: String,
     pub(crate) viewer: String,

@@ -1,17 +1,19 @@
 //! The store recovers from PostgreSQL failovers and lost connections.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{Store, StoreError, leases};
 use hyperverge_test_servers::back_ends::fresh_postgres;
 use hyperverge_test_servers::gate::Gate;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use std::time::Duration;
-use uuid::Uuid;
 
 /// One write, as every task does it.
 async fn write(store: &Store) -> Result<(), StoreError> {
     let mut tx = store.begin().await?;
-    leases::acquire(&mut tx, Uuid::nil(), "test", clock::new_id(), 0).await?;
+    leases::acquire(&mut tx, OrganisationId::nil(), "test", clock::new_id(), TimeDelta::ZERO)
+        .await?;
     tx.commit().await
 }
 

@@ -4,9 +4,11 @@ use crate::support::program::Place;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, Absent, Keys};
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId, StatusPageId};
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_services::notify::SigningSecret;
 use hyperverge_control_store::channels::{self, Channel};
@@ -17,14 +19,13 @@ use hyperverge_control_store::{Store, heartbeats, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_servers::back_ends::fresh_postgres;
 use std::fs;
-use uuid::Uuid;
 
 /// An installation with one stored credential.
 struct Installation {
     place: Place,
     settings: Settings,
-    organisation: Uuid,
-    channel: Uuid,
+    organisation: OrganisationId,
+    channel: ChannelId,
     secret: String,
 }
 
@@ -48,7 +49,7 @@ impl Installation {
             disabled: None,
             failing_since: None,
             revision: 1,
-            created_at: 1,
+            created_at: Timestamp::from_millis(1),
             remind_every: None,
             time_zone: None,
         };
@@ -193,16 +194,16 @@ async fn new_wrapping_key_keeps_jobs_and_subscribers() {
     let subscriber = || Subscriber {
         organisation_id,
         id: clock::new_id(),
-        page_id: Uuid::nil(),
+        page_id: StatusPageId::nil(),
         kind: SubscriberKind::Webhook,
         address: "https://example.com/hook".into(),
-        created_at: 1,
+        created_at: Timestamp::from_millis(1),
     };
     let keys = installation.starts_and_reads_the_credential().await;
     let store = Store::open(url).await.unwrap();
     let mut tx = store.begin().await.unwrap();
-    monitors::insert(&mut tx, &keys, job.0, job.1, &spec, 1).await.unwrap();
-    heartbeats::expect(&mut tx, &keys, job, "the-key", 1).await.unwrap();
+    monitors::insert(&mut tx, &keys, job.0, job.1, &spec, Timestamp::from_millis(1)).await.unwrap();
+    heartbeats::expect(&mut tx, &keys, job, "the-key", Timestamp::from_millis(1)).await.unwrap();
     status_subscribers::add(&mut tx, &keys, &subscriber()).await.unwrap();
     tx.commit().await.unwrap();
     store.close().await;
@@ -226,7 +227,14 @@ async fn new_wrapping_key_keeps_refresh_tokens() {
     let (url, place) =
         (installation.settings.database.url.expose(), sealed_refresh_place(organisation, id));
     let email = "ann@example.com".to_owned();
-    let user = User { organisation, id, email, role: Role::Admin, generation: 1, created_at: 1 };
+    let user = User {
+        organisation,
+        id,
+        email,
+        role: Role::Admin,
+        generation: 1,
+        created_at: Timestamp::from_millis(1),
+    };
     let keys = installation.starts_and_reads_the_credential().await;
     let mut identity = Identity::new((organisation, id), "https://login.example.com", "1");
     identity.sealed_refresh = Some(keys.seal(place.as_bytes(), b"the-token"));

@@ -2,6 +2,7 @@
 
 use crate::support::installed::{PASSPHRASE, count};
 use crate::support::program::Place;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::{Store, params};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -15,7 +16,7 @@ async fn write_all_the_time(url: String, stop: Arc<AtomicBool>) -> i64 {
     let store = Store::open(&url).await.unwrap();
     let mut written = 0;
     while !stop.load(Relaxed) {
-        let id = hyperverge_control_base::clock::new_id();
+        let id: OrganisationId = hyperverge_control_base::clock::new_id();
         let mut tx = store.begin().await.unwrap();
         for sql in [
             "INSERT INTO organisations (organisation_id, name, created_at) VALUES ($1, 'load', 1)",

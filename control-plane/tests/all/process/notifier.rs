@@ -4,9 +4,11 @@
 
 use crate::support::program::{Place, Program};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{
     ChannelConfig, Notice, NoticeKind, NoticeSubject, WebhookConfig,
 };
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::notify::SigningSecret;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, NewDelivery};
@@ -16,7 +18,6 @@ use rand::RngExt;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 fn notice(number: usize) -> Notice {
     Notice {
@@ -31,8 +32,8 @@ fn notice(number: usize) -> Notice {
         summary: format!("number {number}"),
         cause: None,
         regions: Vec::new(),
-        started_at_ms: 1,
-        opened_at_ms: 2,
+        started_at_ms: Timestamp::from_millis(1),
+        opened_at_ms: Timestamp::from_millis(2),
         resolved_at_ms: None,
         recovered_at_ms: None,
         end: None,
@@ -52,7 +53,7 @@ fn notice(number: usize) -> Notice {
     }
 }
 
-async fn insert_channel(store: &Store, place: &Place, url: String) -> (Uuid, Uuid) {
+async fn insert_channel(store: &Store, place: &Place, url: String) -> (OrganisationId, ChannelId) {
     let (_, keys) = place.make_keys(&place.url()).await;
     let (organisation, id) = (clock::new_id(), clock::new_id());
     let secret = SigningSecret::generate(&mut clock::rng());
@@ -69,7 +70,7 @@ async fn insert_channel(store: &Store, place: &Place, url: String) -> (Uuid, Uui
         disabled: None,
         failing_since: None,
         revision: 1,
-        created_at: 1,
+        created_at: Timestamp::from_millis(1),
         remind_every: None,
         time_zone: None,
     };
@@ -82,7 +83,7 @@ async fn insert_channel(store: &Store, place: &Place, url: String) -> (Uuid, Uui
 /// Puts new notifications in the outbox, and lets the leases of whoever was killed end.
 async fn put(
     store: &Store,
-    (organisation_id, channel_id): (Uuid, Uuid),
+    (organisation_id, channel_id): (OrganisationId, ChannelId),
     numbers: std::ops::Range<usize>,
 ) {
     const ENDED: &str = "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
