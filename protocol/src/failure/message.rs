@@ -72,6 +72,17 @@ impl FailureMessage {
         message
     }
 
+    /// Marks `data` in a [`Self::trusted`] message as a DNS record or body pattern. The search for
+    /// credentials starts at the data's first `: ` or ` (`, so that a plain `name=value` stays readable.
+    #[must_use]
+    pub fn quoting(mut self, data: &str) -> Self {
+        let separator = [": ", " ("].iter().filter_map(|separator| data.find(separator)).min();
+        if let (Quotes::From(start), Some(separator)) = (&mut self.metadata.quotes, separator) {
+            *start = self.text.find(data).map_or(0, |offset| offset + separator).min(*start);
+        }
+        self
+    }
+
     /// Creates an assertion's message, which only quotes the target through [`Self::append_value`].
     pub fn assertion(text: impl Into<String>) -> Self {
         let mut message = Self::from(text.into());

@@ -1,5 +1,6 @@
 //! Redacts a failure's message and details without relying on the message's wording.
 
+use super::fields::text::spans;
 use super::message::{ShownValue, redact_value, redact_words};
 use super::{ELLIPSIS, Redactor};
 use crate::failure::{FailureDetails, FailureMessage, QuotedValue, Quotes};
@@ -62,10 +63,36 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
 /// Searches before and after the first port number separately, because an address such as
 /// `auth.example:25` would otherwise look like the name of a secret followed by its value.
 fn redact_unmarked(text: &str) -> String {
+    let secrets = spans(text, 0, false);
     let port_end = text.match_indices(':').find_map(|(colon, _)| {
         let port = text[colon + 1..].split([' ', '/', ':', ',', ')']).next()?;
-        port.parse::<u16>().is_ok().then_some(colon + 1 + port.len())
+        // Splitting inside a secret value would separate the rest of the value from its name.
+        let is_in_secret = secrets.iter().any(|span| span.range.contains(&colon));
+        (port.parse::<u16>().is_ok() && !is_in_secret).then_some(colon + 1 + port.len())
     });
     let (before, after) = text.split_at(port_end.unwrap_or(0));
     redact_words(before) + &redact_words(after)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quoted_data_is_searched_after_its_first_separator() {
+        for (data, expected) in
+            [("é: token=k4Jq81LmZ", "é: token=***"), ("token=k4Jq81LmZ", "token=k4Jq81LmZ")]
+        {
+            for prefix in ["found ", "Unexpected (TXT): "] {
+                let message = FailureMessage::trusted(format!("{prefix}{data}")).quoting(data);
+                assert_eq!(redact_credentials(message).0, format!("{prefix}{expected}"));
+            }
+        }
+    }
+
+    #[test]
+    fn port_inside_secret_value_does_not_end_it() {
+        let text = redact_unmarked(r#"it said: token="db:80 k4Jq81LmZ""#);
+        assert!(!text.contains("k4Jq81LmZ"), "{text}");
+    }
 }

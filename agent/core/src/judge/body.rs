@@ -80,8 +80,12 @@ impl Body {
             return Err(missing(answer, &format!("contain {}", quoted(text.needle()))));
         }
         if let Some(text) = self.without.as_ref().filter(|_| answer.found.without) {
-            let message = format!("the body contains the forbidden text {}", quoted(text.needle()));
-            return Err(Judgement::fail(Reason::Body, FailureMessage::trusted(message)));
+            let text = quoted(text.needle());
+            let message = format!("the body contains the forbidden text {text}");
+            return Err(Judgement::fail(
+                Reason::Body,
+                FailureMessage::trusted(message).quoting(&text),
+            ));
         }
         let Some((regex, source)) = &self.regex else { return Ok(()) };
         match regex.is_match(answer.body) {
@@ -108,7 +112,10 @@ impl Body {
             (None, None) => return Ok(()),
         };
         let message = format!("the body was cut off, and its rest may contain {rule}{RAISE_LIMIT}");
-        Err(Judgement::degraded(Reason::BodyTooLarge, FailureMessage::trusted(message)))
+        Err(Judgement::degraded(
+            Reason::BodyTooLarge,
+            FailureMessage::trusted(message).quoting(&rule),
+        ))
     }
 }
 
@@ -122,12 +129,12 @@ fn missing(answer: &Answer<'_>, what: &str) -> Judgement {
     if !answer.cut {
         return Judgement::fail(
             Reason::Body,
-            FailureMessage::trusted(format!("the body does not {what}")),
+            FailureMessage::trusted(format!("the body does not {what}")).quoting(what),
         );
     }
     let message =
         format!("the body, cut off at the limit, does not {what} up to there{RAISE_LIMIT}");
-    Judgement::fail(Reason::BodyTooLarge, FailureMessage::trusted(message))
+    Judgement::fail(Reason::BodyTooLarge, FailureMessage::trusted(message).quoting(what))
 }
 
 /// The texts that were found while the body arrived.

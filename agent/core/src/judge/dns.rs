@@ -88,10 +88,16 @@ impl Dns {
 
     fn judge_answers(&self, facts: &DnsFacts, unwritten: usize) -> Result<(), Judgement> {
         let record = self.record.as_str();
-        let wrong = |says| Err(Judgement::fail(Reason::DnsAnswer, FailureMessage::trusted(says)));
+        let wrong = |says: String, records: &[&str]| {
+            let message = records
+                .iter()
+                .copied()
+                .fold(FailureMessage::trusted(says), FailureMessage::quoting);
+            Err(Judgement::fail(Reason::DnsAnswer, message))
+        };
         let empty_is_good = self.answers_only || !self.authority.is_empty();
         if facts.answers.is_empty() && facts.rcode == NOERROR && !empty_is_good {
-            return wrong(format!("the answer holds no {record} record"));
+            return wrong(format!("the answer holds no {record} record"), &[]);
         }
         if self.answers.is_empty() && !self.answers_only {
             return Ok(());
@@ -103,19 +109,26 @@ impl Dns {
             .collect();
         if let Some(missing) = self.answers.iter().find(|e| !found.iter().any(|f| f.same(e))) {
             let found = shown(&found);
-            return wrong(format!("expected the {record} record {missing}, found {found}"));
+            return wrong(
+                format!("expected the {record} record {missing}, found {found}"),
+                &[&missing.to_string(), &found],
+            );
         }
         let other = found.iter().find(|f| !self.answers.iter().any(|e| f.same(e)));
         // A record that cannot be read is not one of the expected records.
         let unread = facts.answers.len() - found.len() + unwritten;
         match other {
             _ if !self.answers_only => Ok(()),
-            Some(other) => {
-                wrong(format!("found the {record} record {other}, which is not expected"))
-            }
-            None if unread > 0 => wrong(format!(
-                "found {unread} {record} records that cannot be read, which are not expected"
-            )),
+            Some(other) => wrong(
+                format!("found the {record} record {other}, which is not expected"),
+                &[&other.to_string()],
+            ),
+            None if unread > 0 => wrong(
+                format!(
+                    "found {unread} {record} records that cannot be read, which are not expected"
+                ),
+                &[],
+            ),
             None => Ok(()),
         }
     }
