@@ -54,8 +54,18 @@ export function reportsDuring({ started_at, resolved_at }: Pick<Incident, "start
 
 export const acknowledger = ({ acknowledged_by: by }: Incident): string => by?.name ?? by?.email ?? "a removed person";
 
+/** Removes `clause` if it is the whole text, or its first or last clause. Any other wording stays intact. */
+function withoutClause(text: string, clause: string): string {
+  for (const separator of [": ", "; "]) {
+    const length = clause.length + separator.length;
+    if (text.startsWith(clause + separator)) return text.slice(length);
+    if (text.endsWith(separator + clause)) return text.slice(0, -length);
+  }
+  return text === clause ? "" : text;
+}
+
 /** The reasons of a decision as sentences, without the count of the regions, which its glyphs show. */
 export function otherReasons({ reasons, vote }: Pick<ExplainedDecision, "reasons" | "vote">): string[] {
-  const rest = reasons.map((why) => (vote ? why.replace(vote.arithmetic, "") : why).replace(/^[:;]\s*|[:;]\s*$/g, "").replaceAll("`", ""));
+  const rest = reasons.map((why) => (vote ? withoutClause(why, vote.arithmetic) : why).replaceAll("`", ""));
   return rest.filter((why) => why !== "").map(sentence);
 }

@@ -107,6 +107,7 @@ test("the reasons of a decision leave out the count of the regions", () => {
   const arithmetic = "0 of 3 regions down; the quorum is 2";
   const reasons = [arithmetic, `the verdict is up: ${arithmetic}`, "it did not get worse"];
   assert.deepEqual(otherReasons({ reasons, vote: { arithmetic } }), ["The verdict is up.", "It did not get worse."]);
+  assert.deepEqual(otherReasons({ reasons: [`up (${arithmetic}) again`], vote: { arithmetic } }), [`Up (${arithmetic}) again.`]);
 });
 
 test("a job's incident names no region, and has the reports since the last success", () => {

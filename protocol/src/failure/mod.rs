@@ -34,6 +34,12 @@ pub struct FailureDetails {
     pub blocked_destination: Option<String>,
 }
 
+impl From<Observed> for FailureDetails {
+    fn from(observed: Observed) -> Self {
+        Self { observed: Some(observed), ..Self::default() }
+    }
+}
+
 impl FailureDetails {
     /// Encodes the details for `wire::Details::failure_json`. Oversized details become empty.
     pub fn to_json(&self) -> Vec<u8> {

@@ -7,6 +7,8 @@ use std::time::Duration;
 use std::{fmt, slice};
 
 /// A value that violated one of a monitor's rules.
+///
+/// `Summary` is display text for failures that the control plane detects, such as a missed heartbeat.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Observed {
@@ -27,6 +29,7 @@ pub enum Observed {
     ClockOffset { us: i64 },
     Stratum(u8),
     FailedAddresses { failed: usize, total: usize, examples: Vec<String> },
+    Summary(String),
 }
 
 impl Observed {
@@ -35,6 +38,7 @@ impl Observed {
             Self::DohStatus { server: text, .. }
             | Self::SchemaViolation { problem: text }
             | Self::DnsRcode(text)
+            | Self::Summary(text)
             | Self::DnsTtl { record: text, .. } => slice::from_mut(text),
             Self::FailedAddresses { examples, .. } => examples,
             Self::HttpStatus(_)
@@ -63,6 +67,7 @@ impl fmt::Display for Observed {
             }
             Self::ResponseTime { ms, .. } => write!(f, "took {ms} ms"),
             Self::FirstByte { ms } => write!(f, "the body began after {ms} ms"),
+            Self::Summary(summary) => f.write_str(summary),
             Self::EmptyBody => write!(f, "the body is empty"),
             Self::SchemaViolation { problem } => write!(f, "the answer {problem}"),
             Self::DnsRcode(rcode) => write!(f, "answered {rcode}"),

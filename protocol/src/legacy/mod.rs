@@ -3,9 +3,6 @@
 //! Agents up to version 0.4.0 only send text, and their results remain in the database. No other
 //! module may parse a check's message. The patterns here describe released wording, so don't update
 //! them when you reword a message.
-//!
-//! Three messages that the control plane writes also have no details: heartbeat failures and
-//! certificate reminders use [`summary`], and channel test errors use [`blocked_address`].
 
 mod cut_messages;
 mod redaction;
@@ -66,7 +63,7 @@ pub fn summary(reason: &str, message: &str, max_chars: usize) -> Option<String> 
 }
 
 /// Returns the private IP address that an egress policy blocked.
-pub fn blocked_address(message: &str) -> Option<IpAddr> {
+fn blocked_address(message: &str) -> Option<IpAddr> {
     word_before(message, " is not a public address and no [egress] allow entry lists it")?
         .parse()
         .ok()
@@ -88,12 +85,12 @@ fn word_before<'a>(message: &'a str, phrase: &str) -> Option<&'a str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::egress::AddressRule;
 
     #[test]
-    fn finds_blocked_address_in_channel_test_error() {
+    fn finds_blocked_address() {
         let address = IpAddr::from([10, 0, 0, 7]);
-        assert_eq!(blocked_address(&AddressRule::NotPublic(address).to_string()), Some(address));
+        let message = "10.0.0.7 is not a public address and no [egress] allow entry lists it";
+        assert_eq!(blocked_address(message), Some(address));
     }
 
     #[test]

@@ -35,6 +35,8 @@ pub struct LastFault {
     since: Timestamp,
     reason: String,
     message: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    summary: Option<String>,
 }
 
 impl Recoveries {
@@ -75,18 +77,18 @@ impl Recoveries {
 }
 
 impl From<Fault> for LastFault {
-    fn from(Fault { since, reason, message, .. }: Fault) -> Self {
-        Self { since, reason: reason.word.to_owned(), message }
+    fn from(Fault { since, reason, message, summary, .. }: Fault) -> Self {
+        Self { since, reason: reason.word.to_owned(), message, summary }
     }
 }
 
 impl LastFault {
     pub(super) fn fault(self) -> Option<Fault> {
-        let Self { since, reason, message } = self;
+        let Self { since, reason, message, summary } = self;
         let reason = [&FAILED, &LATE, &LONG, &MISSED].into_iter().find(|it| it.word == reason)?;
         let state =
             if reason.word == LATE.word { RegionState::Degraded } else { RegionState::Down };
-        Some(Fault { state, since, reason, message })
+        Some(Fault { state, since, reason, message, summary })
     }
 }
 

@@ -6,6 +6,7 @@
 mod absence;
 mod carryover;
 mod crontab;
+mod description;
 mod flood;
 mod schedule;
 
@@ -15,6 +16,8 @@ use crate::secrets::MARKER;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::utc;
 use crate::words::words;
+use description::{Description, encode_failed_run};
+use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::ReasonInfo;
 use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, LONG, MISSED};
@@ -120,6 +123,8 @@ pub struct Fault {
     pub since: Timestamp,
     pub reason: &'static ReasonInfo,
     pub message: String,
+    /// The short form for alerts. `None` if a version up to 0.4.0 stored the failure.
+    pub summary: Option<String>,
 }
 
 impl Reported {
@@ -150,10 +155,7 @@ impl Reported {
             }
             (Report::Log, _) => return,
             (Report::Success, _) => None,
-            (Report::Failure, Some(code)) => {
-                Some(format!("ended with exit code {code}, expected 0"))
-            }
-            (Report::Failure, None) => Some("reported a failure, expected success".to_owned()),
+            (Report::Failure, code) => Some(encode_failed_run(code)),
         };
         // An earlier start belongs to an earlier run.
         (self.started_at, self.carryover) = (self.running(), None);
@@ -167,8 +169,9 @@ impl Reported {
 
     /// How the last run failed, if it did.
     fn failed(&self) -> Option<Fault> {
-        let (message, since) = self.failure.clone().zip(self.ended_at)?;
-        Some(Fault { state: RegionState::Down, since, reason: &FAILED, message })
+        let (stored, since) = self.failure.as_deref().zip(self.ended_at)?;
+        let Description { message, summary } = Description::failed_run(stored);
+        Some(Fault { state: RegionState::Down, since, reason: &FAILED, message, summary })
     }
 
     /// When the present run began. `None`: nothing is running.
@@ -188,8 +191,8 @@ fn undelayed(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standin
     if let Some((presumed, no_data)) = absence::presumed(spec, reported) {
         let later = by_reports(spec, &presumed, now);
         if no_data.since <= now {
-            let message = overdue(reported, later.due_at);
-            let fault = later.fault.map(|fault| Fault { message, ..fault });
+            let Description { message, summary } = overdue(reported, later.due_at);
+            let fault = later.fault.map(|fault| Fault { message, summary, ..fault });
             standing = Standing { no_data: fault.is_none().then_some(no_data), fault, ..later };
         }
     }
@@ -200,10 +203,10 @@ fn undelayed(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standin
     reported.carryover().into_iter().fold(standing, |standing, it| it.apply(standing))
 }
 
-fn overdue(reported: &Reported, due_at: Timestamp) -> String {
+fn overdue(reported: &Reported, due_at: Timestamp) -> Description {
     let last = reported.ended_at.map(|ended| format!("no report since {}", utc(ended)));
     let last = last.unwrap_or_else(|| "no report yet".to_owned());
-    format!("{last}, expected by {}", utc(due_at))
+    Description::new(last, &format!("by {}", utc(due_at)))
 }
 
 /// The state by the last reports alone.
@@ -214,17 +217,18 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standi
     let late_at = options.warn_after.map(|late| due_at.saturating_add(millis(late)));
     let running = reported.running();
     let long_at = running.map(|began| began.saturating_add(millis(options.max_run)));
-    let faulty = |state, since, reason, message| {
-        let fault = Fault { state, since, reason, message };
+    let faulty = |state, since, reason, Description { message, summary }| {
+        let fault = Fault { state, since, reason, message, summary };
         Standing { due_at, look_at: Timestamp::MAX, fault: Some(fault), no_data: None }
     };
     if let (Some(began), Some(long_at)) = (running, long_at.filter(|at| *at <= now)) {
         let (began, most) = (utc(began), options.max_run);
-        let message = format!("running since {began}, expected to end within {most}");
+        let message =
+            Description::new(format!("running since {began}"), &format!("to end within {most}"));
         return faulty(RegionState::Down, long_at, &LONG, message);
     }
-    if let Some(Fault { state, since, reason, message }) = reported.failed() {
-        return faulty(state, since, reason, message);
+    if let Some(Fault { state, since, reason, message, summary }) = reported.failed() {
+        return faulty(state, since, reason, Description { message, summary });
     }
     // A run that began in time is not missing, however long it takes.
     if let Some(long_at) = long_at.filter(|_| running.is_some_and(|began| began < missed_at)) {
@@ -242,8 +246,8 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standi
 
 /// Turns the state of a job at `now` into the only region of its monitor.
 pub fn seat(revision: i64, standing: Standing, now: Timestamp) -> MonitorRegion {
-    let missing_since =
-        standing.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
+    let missing_since = standing.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
+    let summary = standing.fault.as_ref().and_then(|fault| fault.summary.clone());
     let fault = standing.fault.map(|it| (it.state, it.since, it.reason.word, Some(it.message)));
     let no_data = standing.no_data.map(|it| (RegionState::Unknown, it.since, it.reason, None));
     let row = fault.or(no_data).map(|(state, since, reason, message)| StateRow {
@@ -260,7 +264,7 @@ pub fn seat(revision: i64, standing: Standing, now: Timestamp) -> MonitorRegion 
         observed_at: Some(now),
         reason: Some(reason.to_owned()),
         message,
-        failure: None,
+        failure: summary.map(|summary| Box::new(Observed::Summary(summary).into())),
     });
     let held = RegionAssignment {
         revision,
@@ -359,6 +363,31 @@ mod tests {
         ] {
             let found = problems(&job(options));
             assert_eq!(found.first().map(|one| one.field.as_str()), Some(field), "{options}");
+        }
+    }
+
+    #[test]
+    fn alert_summary_does_not_depend_on_message() {
+        let spec = job("");
+        let now = 6_000 * MINUTE;
+        for (reports, expected) in [
+            (&[][..], "no report yet"),
+            (&[Report::Start], "running since 1970-01-01 00:00:00 UTC"),
+            (&[Report::Failure], "ended with exit code 3"),
+        ] {
+            let mut reported = Reported::default();
+            for report in reports {
+                reported.take(&spec, *report, Some(3), 0);
+            }
+
+            let standing = standing(&spec, &reported, now);
+            let fault = standing.fault.clone().unwrap();
+            assert_eq!(LastFault::from(fault.clone()).fault().as_ref(), Some(&fault));
+
+            let failure = seat(1, standing, now).row.unwrap().failure;
+            let summary =
+                crate::notification::seen(fault.reason.word, Some("reworded"), failure.as_deref());
+            assert_eq!(summary, expected);
         }
     }
 }

@@ -8,6 +8,7 @@ use crate::correlation::{RegionState, RegionView, Scope, Verdict};
 use crate::recovery::{Ending, FailedRegion, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
+use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 use std::collections::{BTreeMap, BTreeSet};
@@ -166,7 +167,7 @@ fn views(
             since: expires.then_some(since),
             reason: expires.then(|| Reason::CertificateDays.as_str()),
             message: expires.then(|| format!("{when}, expected a renewal")),
-            failure: None,
+            failure: expires.then(|| Box::new(Observed::Summary(when.to_owned()).into())),
         }
     };
     input.seen.iter().map(view).collect()

@@ -24,8 +24,6 @@ pub enum Delay {
 }
 
 impl Delay {
-    pub(super) const ALL: [Self; 3] = [Self::Absence, Self::Connection, Self::Overtaken];
-
     pub fn sentence(self) -> String {
         let why = match self {
             Self::Absence => "HyperVerge was not running when the outage happened",

@@ -1,11 +1,20 @@
 //! Reads facts from the sentences of incidents that version 0.3.0 or an older one wrote. No other
 //! code reads the summary of an incident.
 
-use super::sentence::{FOUND_LATE, UNSEEN, UP_AGAIN};
 use super::{Delay, Finding, Incident, QuorumFailure, RecoveryWords, Track};
 use crate::correlation::FAILURE_RATE;
 use crate::recovery::{EndFacts, EndKind, Ending, FailedRegion};
 use crate::subject::SubjectKind;
+
+// Released wording. Don't update these patterns when you reword a summary.
+const UP_AGAIN: &str = " is up again after ";
+const UNSEEN: &str = " is no longer seen failing after ";
+const FOUND_LATE: &str = "This comes late";
+const DELAYS: [(&str, Delay); 3] = [
+    ("HyperVerge was not running when the outage happened", Delay::Absence),
+    ("the agents could not deliver their results earlier", Delay::Connection),
+    ("the outage was over before enough results had arrived", Delay::Overtaken),
+];
 
 /// What those versions wrote when an incident ended without a recovery.
 const ENDINGS: [(&str, Ending); 15] = [
@@ -45,8 +54,7 @@ impl Incident {
         }
         if self.resolved_at.is_some() && self.details.end.is_none() {
             self.details.end = Some(end(&self.summary));
-            let is_late = |delay: &Delay| self.summary.ends_with(&delay.sentence());
-            self.details.delay = Delay::ALL.into_iter().find(is_late);
+            self.details.delay = delay(&self.summary);
             self.details.recovery = recovery(&self.summary);
         }
         self
@@ -59,6 +67,13 @@ pub fn end(summary: &str) -> EndFacts {
     let own = summary.split("; ").next().and_then(|it| it.split(". ").next()).unwrap_or(summary);
     let reason = ENDINGS.into_iter().find(|(words, _)| own.contains(words)).map(|(_, it)| it);
     EndFacts { kind: reason.map_or(EndKind::Recovered, Ending::kind), reason }
+}
+
+fn delay(summary: &str) -> Option<Delay> {
+    DELAYS
+        .into_iter()
+        .find(|(reason, _)| summary.ends_with(&format!("{FOUND_LATE}, because {reason}")))
+        .map(|(_, delay)| delay)
 }
 
 fn recovery(summary: &str) -> Option<RecoveryWords> {
@@ -108,8 +123,9 @@ mod tests {
 
     #[test]
     fn recovery_keeps_what_follows_its_duration() {
-        let late = Delay::Absence.sentence();
+        let late = "This comes late, because HyperVerge was not running when the outage happened";
         let summary = format!("a{UNSEEN}1m 5s: eu has no data; it was: answers 500. {late}");
+        assert_eq!(delay(&summary), Some(Delay::Absence));
         let RecoveryWords { unseen, rest, .. } = recovery(&summary).unwrap();
         assert_eq!((unseen.as_deref(), &*rest), (Some("eu has no data"), "; it was: answers 500"));
     }

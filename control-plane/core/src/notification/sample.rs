@@ -7,6 +7,7 @@ use super::{
 use crate::ids::{DeliveryId, IncidentId};
 use crate::recovery::{EndFacts, EndKind};
 use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::failure::{Observed};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -75,7 +76,7 @@ pub(super) fn notice(kind: NoticeKind, now: Timestamp) -> Notice {
             since_ms: Some(now.saturating_sub(TimeDelta::from_secs(90))),
             reason: is_down.then(|| "status".to_owned()),
             message: is_down.then(|| "answered 503, expected 200-299".to_owned()),
-            failure: None,
+            failure: is_down.then(|| Box::new(Observed::HttpStatus(503).into())),
         }
     };
     let summary = match is_over {

@@ -304,6 +304,7 @@ impl Form {
 impl SuppressionReason {
     /// Finds the reason in the text of evidence that has nothing else.
     pub(super) fn of_older(why: &str) -> Self {
+        // Released wording. Don't update these patterns when you reword a reason.
         match why {
             _ if why.starts_with("held by the silence") => Self::Silence,
             _ if why.starts_with("held by the maintenance") => Self::Maintenance,

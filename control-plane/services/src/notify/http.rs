@@ -114,10 +114,11 @@ async fn exchange(
             Err(error) => may_have_arrived = !error.is_canceled(),
         }
     }
-    let mut link = connect(connector, &url).await.map_err(|why| match may_have_arrived {
-        true => AttemptResult::Unknown { why },
-        false => failed(why),
-    })?;
+    let mut link =
+        connect(connector, &url, Some(progress)).await.map_err(|why| match may_have_arrived {
+            true => AttemptResult::Unknown { why },
+            false => failed(why),
+        })?;
     progress.sent();
     let response = link.send(&url, request).await;
     let response =
@@ -147,7 +148,7 @@ pub(super) async fn get(connector: &Connector, url: &str) -> Result<StatusCode, 
         .header(http::header::USER_AGENT, AGENT)
         .body(Full::default());
     let request = request.map_err(|error| format!("no request: {error}"))?;
-    let mut link = connect(connector, &url).await?;
+    let mut link = connect(connector, &url, None).await?;
     let response = link.send(&url, request).await;
     response.map(|response| response.status()).map_err(|error| format!("no answer: {error}"))
 }
@@ -181,7 +182,7 @@ pub async fn fetch_with(
     // Firewalls refuse requests without it.
     parts.headers.entry(http::header::USER_AGENT).or_insert(http::HeaderValue::from_static(AGENT));
     let asking = async {
-        let mut link = connect(connector, &url).await.map_err(FetchError)?;
+        let mut link = connect(connector, &url, None).await.map_err(FetchError)?;
         let request = http::Request::from_parts(parts, Full::new(Bytes::from(body)));
         let unanswered = |error: hyper::Error| FetchError(format!("no answer: {error}"));
         let (parts, body) = link.send(&url, request).await.map_err(unanswered)?.into_parts();
@@ -193,10 +194,19 @@ pub async fn fetch_with(
     tokio::time::timeout(CHANNEL_TEST, asking).await.map_err(late)?
 }
 
-async fn connect(connector: &Connector, url: &Url) -> Result<Link, String> {
+async fn connect(
+    connector: &Connector,
+    url: &Url,
+    progress: Option<&Progress>,
+) -> Result<Link, String> {
     // Boxed: the state of a TLS handshake is large, and most messages reuse a connection.
     let Connection { stream, may_quote, proxy_login } =
-        Box::pin(connector.to_url(url)).await.map_err(|error| error.to_string())?;
+        Box::pin(connector.to_url(url)).await.map_err(|error| {
+            if let Some(progress) = progress {
+                progress.record_connect_error(&error);
+            }
+            error.to_string()
+        })?;
     let handshake = http1::Builder::new()
         .max_buf_size(RECEIVER_ANSWER_BYTES)
         .handshake(TokioIo::new(stream))

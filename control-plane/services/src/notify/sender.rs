@@ -9,9 +9,11 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpUrlRule;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing, Payload};
 use hyperverge_logging::info;
+use hyperverge_protocol::egress::AddressRule;
 use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
 use hyperverge_trust::Roots;
 use serde_json::Value;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -20,6 +22,7 @@ use std::sync::{Arc, OnceLock};
 pub struct Progress {
     is_sent: Arc<AtomicBool>,
     reference: Arc<OnceLock<Value>>,
+    blocked_address: Arc<OnceLock<IpAddr>>,
 }
 
 impl Progress {
@@ -39,6 +42,17 @@ impl Progress {
         if let Some(reference) = reference {
             self.reference.get_or_init(|| reference);
         }
+    }
+
+    /// Records the private address, if `error` means that the egress policy blocked one.
+    pub(super) fn record_connect_error(&self, error: &ConnectError) {
+        if let ConnectError::Refused(AddressRule::NotPublic(address)) = error {
+            self.blocked_address.get_or_init(|| *address);
+        }
+    }
+
+    pub(super) fn blocked_address(&self) -> Option<IpAddr> {
+        self.blocked_address.get().copied()
     }
 
     pub(super) fn reference(&self) -> Option<&Value> {
@@ -122,5 +136,21 @@ impl Senders {
 
     pub(super) fn connector(&self) -> &Connector {
         &self.connector
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_private_address_errors_record_blocked_address() {
+        let address = IpAddr::from([10, 0, 0, 7]);
+        let progress = Progress::default();
+        progress.record_connect_error(&ConnectError::Plain(address));
+        assert_eq!(progress.blocked_address(), None);
+
+        progress.record_connect_error(&AddressRule::NotPublic(address).into());
+        assert_eq!(progress.blocked_address(), Some(address));
     }
 }

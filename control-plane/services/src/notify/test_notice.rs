@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{AttemptResult, Content, Message, Outgoing};
 use hyperverge_control_store::channels::Channel;
+use std::net::IpAddr;
 
 /// Why a channel was not tested.
 #[derive(Debug, thiserror::Error)]
@@ -27,6 +28,8 @@ pub struct Tested {
     pub accepted: bool,
     /// Why the message was not accepted.
     pub error: Option<String>,
+    /// The private address that the egress policy blocked.
+    pub blocked_address: Option<IpAddr>,
 }
 
 /// Sends a test message to each recipient of `channel` and waits for the answers.
@@ -36,9 +39,15 @@ pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Tested>
     let tests = channel.config.recipients().into_iter().map(|recipient| {
         let senders = &senders;
         async move {
-            let result = send_one(shared, senders, channel, &recipient).await;
+            let progress = Progress::default();
+            let result = send_one(shared, senders, channel, &recipient, &progress).await;
             let error = result.error().map(|why| one_line(why, DELIVERY_ERROR_CHARS));
-            Tested { recipient, accepted: error.is_none(), error }
+            Tested {
+                recipient,
+                accepted: error.is_none(),
+                error,
+                blocked_address: progress.blocked_address(),
+            }
         }
     });
     Ok(join_all(tests).await)
@@ -49,6 +58,7 @@ async fn send_one(
     senders: &Senders,
     channel: &Channel,
     recipient: &str,
+    progress: &Progress,
 ) -> AttemptResult {
     let opened = match OpenChannel::open(&shared.keys, channel, clock::wall_ms()) {
         Ok(opened) => opened,
@@ -65,8 +75,7 @@ async fn send_one(
         reference: None,
         subscription: None,
     };
-    let progress = Progress::default();
-    let sending = senders.send(&opened, &outgoing, None, &progress);
+    let sending = senders.send(&opened, &outgoing, None, progress);
     match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(result) => {
             if result == AttemptResult::Accepted {

@@ -9,7 +9,6 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_services::notify::{self, TestError};
 use hyperverge_control_store::channels;
-use hyperverge_protocol::legacy;
 
 /// Sends a test message, and returns the result within 20 seconds. This also works for a disabled
 /// channel.
@@ -35,11 +34,7 @@ pub(super) async fn test(
         .map(|one| types::ChannelTestResult {
             recipient: one.recipient,
             accepted: one.accepted,
-            blocked_destination: one
-                .error
-                .as_deref()
-                .and_then(legacy::blocked_address)
-                .map(|address| address.to_string()),
+            blocked_destination: one.blocked_address.map(|address| address.to_string()),
             error: one.error,
         })
         .collect();
