@@ -1,4 +1,4 @@
-//! Compiles `proto/*.proto` without a protoc on the machine.
+//! Compiles `proto/*.proto` without requiring `protoc`.
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=proto");

@@ -1,11 +1,12 @@
-//! How long to wait before the next attempt.
+//! Retry delays.
 //!
-//! These functions take the randomness as a parameter and return durations. The callers wait.
+//! These functions only compute durations. Callers supply the random number generator and do the
+//! waiting.
 
 use rand::{Rng, RngExt};
 use std::time::Duration;
 
-/// Exponential backoff with a random part and an upper limit, for new connections.
+/// Capped exponential backoff with jitter, used for reconnecting.
 #[derive(Debug, Clone, Copy)]
 pub struct Backoff {
     pub first: Duration,
@@ -13,8 +14,10 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// The wait before retry `attempt`, from 0: between half and all of `first * 2^attempt`, at
-    /// most `cap`. The random part keeps a thousand agents from reconnecting together.
+    /// Returns the delay before the zero-based retry `attempt`.
+    ///
+    /// The delay is `first * 2^attempt`, limited to `cap` and then scaled by a random factor
+    /// between 0.5 and 1. The jitter prevents many agents from reconnecting at once.
     pub fn delay(&self, attempt: u32, rng: &mut impl Rng) -> Duration {
         let doubled =
             self.first.saturating_mul(1u32.checked_shl(attempt.min(20)).unwrap_or(u32::MAX));
@@ -23,19 +26,20 @@ impl Backoff {
     }
 }
 
-/// When a failed notification is sent again: often in the first ten minutes, because people wait
-/// for it, then by the schedule of Standard Webhooks.
+/// Retry delays for a failed notification, in seconds. Retries are frequent for the first ten
+/// minutes, while the alert is most urgent, and then follow the Standard Webhooks schedule.
 const DELIVERY_SECONDS: [u64; 21] = [
-    5, 15, 30, 60, 60, 60, 60, 60, 60, 60, 60, 60, // about ten minutes
+    5, 15, 30, 60, 60, 60, 60, 60, 60, 60, 60, 60, // These total about ten minutes.
     300, 1_800, 7_200, 18_000, 36_000, 50_400, 72_000, 86_400, 86_400,
 ];
 
-/// The longest `Retry-After` that is respected.
+/// Maximum `Retry-After` delay that is honoured.
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(3_600);
 
-/// The wait after failed attempt `attempt`, from 1. Returns `None` after the last attempt, when the
-/// notification becomes a dead letter. Up to a tenth is added at random, so that many notifications
-/// are not sent again at the same moment.
+/// Returns the delay after the one-based failed `attempt`, or `None` if no retries remain and the
+/// notification becomes a dead letter.
+///
+/// Up to 10% jitter is added, so that many notifications aren't retried at once.
 pub fn delivery_delay(
     attempt: u32,
     retry_after: Option<Duration>,

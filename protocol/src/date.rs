@@ -1,7 +1,7 @@
-//! Dates in UTC, from and to milliseconds since 1970.
+//! Converts between UTC dates and milliseconds since the Unix epoch.
 //!
-//! These functions use jiff's civil time. Its `Timestamp` ends a day before 9999-12-31, which
-//! people and registries write for "never".
+//! These functions use jiff's civil time, because the range of its `Timestamp` ends a day before
+//! 9999-12-31, which users and registries write to mean "never".
 
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
@@ -10,28 +10,30 @@ use jiff::fmt::temporal::Pieces;
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 const DAY_S: i32 = 86_400;
 
-/// The date and time in UTC. It stops at the end of the year 9999.
+/// Converts Unix milliseconds to a UTC date and time, saturating at the end of the year 9999.
 pub fn utc(ms: i64) -> DateTime {
     EPOCH.saturating_add(SignedDuration::from_millis(ms))
 }
 
-/// The milliseconds of a date and time in UTC.
+/// Converts a UTC date and time to Unix milliseconds.
 pub fn millis(utc: DateTime) -> i64 {
     let since = utc.duration_since(EPOCH);
     since.as_secs() * 1_000 + i64::from(since.subsec_millis())
 }
 
-/// RFC 3339 in UTC with milliseconds: `2026-01-31T12:00:00.000Z`.
+/// Formats Unix milliseconds as RFC 3339 in UTC, for example `2026-01-31T12:00:00.000Z`.
 pub fn rfc3339(ms: i64) -> String {
     format!("{:.3}Z", utc(ms))
 }
 
-/// Reads RFC 3339, and returns whole milliseconds.
+/// Parses an RFC 3339 timestamp into Unix milliseconds, truncating any finer precision.
 pub fn parse_rfc3339(text: &str) -> Option<i64> {
     let text = text.to_ascii_uppercase().replacen(' ', "T", 1);
     let (time, offset) = text.split_at(text.rfind(['Z', '+', '-'])?);
     let (seconds, fraction) = time.split_once('.').unwrap_or((time, "0"));
-    // jiff also reads other forms of ISO 8601, and at most nine digits of a fraction.
+
+    // Validate the format here, because jiff accepts other ISO 8601 forms and rejects fractions
+    // longer than nine digits.
     let form = |text: &str| text.replace(|c: char| c.is_ascii_digit(), "0");
     if form(seconds) != "0000-00-00T00:00:00"
         || !fraction.bytes().all(|byte| byte.is_ascii_digit())
@@ -39,10 +41,11 @@ pub fn parse_rfc3339(text: &str) -> Option<i64> {
     {
         return None;
     }
+
     let text = format!("{seconds}.{fraction:.3}{offset}");
     let pieces = Pieces::parse(&text).ok()?;
     let offset_s = Some(pieces.to_numeric_offset()?.seconds()).filter(|s| s.abs() < DAY_S)?;
-    // jiff reads a leap second as the second before it.
+    // jiff clamps a leap second to 59, so add the second back.
     let leap_s = i32::from(seconds.ends_with("60"));
     let local = millis(pieces.date().to_datetime(pieces.time()?));
     Some(local + i64::from(leap_s - offset_s) * 1_000)

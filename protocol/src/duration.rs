@@ -1,19 +1,19 @@
-//! Durations as people write them: `500ms`, `30s`, `5m`, `1h30m`, `1 min`, `PT30S`.
+//! Human-readable durations such as `500ms`, `30s`, `5m`, `1h30m`, `1 min` and `PT30S`.
 //!
-//! A number without a unit is refused, because it may mean seconds or milliseconds. A field that
-//! can only mean seconds reads it with [`seconds`].
+//! A number without a unit is rejected, because it could mean seconds or milliseconds. Fields where
+//! it can only mean seconds can opt in with [`seconds`].
 
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 use serde::{Serialize, Serializer};
 use std::time::Duration;
 
-/// A duration in its text form.
+/// A duration written as a string, such as `30s`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(value_type = String, example = "30s", pattern = "^[0-9]{1,15}(ms|s|m|h|d)$"))]
 pub struct Span(pub Duration);
 
-/// Why a text is not a duration.
+/// An error parsing a duration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SpanError {
     #[error("must have a unit, such as 500ms, 30s or 5m")]
@@ -24,10 +24,10 @@ pub enum SpanError {
     Unreadable,
 }
 
-/// The longest text that is read.
+/// Maximum length of a duration string.
 const TEXT_BYTES: usize = 64;
 
-/// Units for writing, with their milliseconds.
+/// Unit suffixes used for formatting, with each unit's length in milliseconds.
 const UNITS: [(&str, u64); 5] =
     [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
 
@@ -56,9 +56,10 @@ impl std::str::FromStr for Span {
         if text.bytes().all(|b| b.is_ascii_digit() || b == b'.') {
             return Err(SpanError::NoUnit);
         }
+
         let span: jiff::Span =
             text.to_ascii_lowercase().parse().map_err(|_| SpanError::Unreadable)?;
-        // Months and years have no fixed length, so they are refused here.
+        // This rejects months and years, which have no fixed length.
         let duration = span
             .to_duration(jiff::SpanRelativeTo::days_are_24_hours())
             .map_err(|_| SpanError::Unreadable)?;
@@ -66,7 +67,7 @@ impl std::str::FromStr for Span {
     }
 }
 
-/// Refuses anything finer than a millisecond, because only milliseconds are stored.
+/// Rejects sub-millisecond precision, because durations are stored in milliseconds.
 fn whole_millis(duration: Duration) -> Result<Span, SpanError> {
     match duration.subsec_nanos() % 1_000_000 {
         0 => Ok(Span(duration)),
@@ -97,12 +98,12 @@ impl<'de> Deserialize<'de> for Span {
     }
 }
 
-/// Reads a duration in which a bare number means seconds.
+/// Deserialises a duration, treating a number without a unit as seconds.
 pub fn seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Span, D::Error> {
     deserializer.deserialize_any(Text { bare: Some(Duration::from_secs(1)) })
 }
 
-/// As [`seconds`], for a field that may be absent or null.
+/// Like [`seconds`], but for a field that may be absent or null.
 pub fn some_seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Span>, D::Error> {
     #[derive(serde::Deserialize)]
     struct Seconds(#[serde(deserialize_with = "seconds")] Span);
@@ -110,14 +111,14 @@ pub fn some_seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option
 }
 
 struct Text {
-    /// What a number without a unit counts, if the field has a default unit.
+    /// The unit assumed for a bare number, or `None` if a unit is required.
     bare: Option<Duration>,
 }
 
 impl Text {
     fn number<E: de::Error>(&self, number: f64) -> Result<Span, E> {
         let unit = self.bare.ok_or(SpanError::NoUnit).map_err(E::custom)?;
-        // A field in seconds refuses 5000 and 60000: people who write them mean milliseconds.
+        // Reject values such as 5000 and 60000, which were probably meant as milliseconds.
         if number >= 1_000.0 && number % 1_000.0 == 0.0 {
             return Err(E::custom(SpanError::MaybeMillis));
         }

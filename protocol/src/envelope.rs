@@ -1,17 +1,17 @@
-//! Signatures: an envelope holds a payload, the signer's key id and a signature.
+//! Signed envelopes, each containing a payload, the signer's key ID and a signature.
 //!
-//! The ed25519 signature covers `"hyperverge/1/<type>\0"` and the payload *exactly as received*. A
-//! payload is decoded only after it is verified, and never encoded again: a decoder that drops an
-//! unknown field would change what was signed. The type in front prevents that a signature is used
-//! for another purpose. Verification is strict (`verify_strict`), so a message has only one valid
-//! signature.
+//! The ed25519 signature covers `"hyperverge/1/<type>\0"` followed by the payload *exactly as
+//! received*. A payload is decoded only after verification and is never re-encoded, because
+//! dropping an unknown field would change the signed bytes. The type prefix prevents a signature
+//! from being reused for another purpose. Verification uses `verify_strict`, so each message has
+//! only one valid signature.
 
 use crate::identity::{self, Fingerprint};
 use crate::wire::Envelope;
 use bytes::Bytes;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 
-/// What an envelope is for. The signature covers it.
+/// The type of payload in an envelope. It is included in the signature for domain separation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     ResultBatch,
@@ -37,7 +37,7 @@ impl Purpose {
     }
 }
 
-/// Why an envelope is refused.
+/// An error verifying an envelope.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EnvelopeError {
     #[error("key_id does not name the expected key")]
@@ -58,7 +58,7 @@ pub fn seal(purpose: Purpose, payload: Bytes, key: &SigningKey) -> Envelope {
     }
 }
 
-/// The payload of `envelope`, if `key` signed it for `purpose`.
+/// Verifies that `key` signed `envelope` for `purpose`, and returns the payload.
 pub fn open<'a>(
     purpose: Purpose,
     envelope: &'a Envelope,
@@ -74,7 +74,7 @@ pub fn open<'a>(
     Ok(&envelope.payload)
 }
 
-/// The payload of `envelope`, if one of `keys` signed it for `purpose`.
+/// Verifies that one of `keys` signed `envelope` for `purpose`, and returns the payload.
 pub fn open_with_any<'a>(
     purpose: Purpose,
     envelope: &'a Envelope,
@@ -98,6 +98,7 @@ mod tests {
         let other = SigningKey::from_bytes(&[2; 32]);
         let sealed = seal(Purpose::ResultBatch, Bytes::from_static(b"rows"), &key);
         let public = key.verifying_key();
+
         assert_eq!(open(Purpose::ResultBatch, &sealed, &public).map(|p| &p[..]), Ok(&b"rows"[..]));
         assert_eq!(
             open(Purpose::AssignmentSet, &sealed, &public),
@@ -107,12 +108,14 @@ mod tests {
             open(Purpose::ResultBatch, &sealed, &other.verifying_key()),
             Err(EnvelopeError::WrongKey)
         );
+
         let mut tampered = sealed.clone();
         tampered.payload = Bytes::from_static(b"Rows");
         assert_eq!(
             open(Purpose::ResultBatch, &tampered, &public),
             Err(EnvelopeError::BadSignature)
         );
+
         let mut short = sealed;
         short.signature.truncate(63);
         assert_eq!(

@@ -1,16 +1,16 @@
-//! Frames: four bytes of length (big endian), then that many bytes of message.
+//! Message framing with a four-byte, big-endian length prefix.
 //!
-//! The length is checked before memory is allocated, so a peer cannot make this program reserve
-//! more than [`limits::FRAME_BYTES`].
+//! The length is validated before allocating, so a peer cannot force an allocation larger than
+//! [`limits::FRAME_BYTES`].
 
 use crate::limits;
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 
-/// The bytes of the length in front of a frame.
+/// Size of a frame's length prefix.
 pub const PREFIX_BYTES: usize = 4;
 
-/// Why a frame is refused.
+/// An error encoding or decoding a frame.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("frame of {length} bytes exceeds the limit of {limit}")]
@@ -21,7 +21,7 @@ pub enum FrameError {
     Malformed,
 }
 
-/// The length a frame's prefix announces, if it is allowed.
+/// Decodes and validates a frame's length prefix.
 pub fn length(prefix: [u8; PREFIX_BYTES]) -> Result<usize, FrameError> {
     let length = u32::from_be_bytes(prefix) as usize;
     match length {
@@ -33,19 +33,20 @@ pub fn length(prefix: [u8; PREFIX_BYTES]) -> Result<usize, FrameError> {
     }
 }
 
-/// `message` as a frame, prefix included.
+/// Encodes `message` as a frame, including the length prefix.
 pub fn encode(message: &impl Message) -> Result<Bytes, FrameError> {
     let length = message.encoded_len();
     if length > limits::FRAME_BYTES {
         return Err(FrameError::TooLarge { length, limit: limits::FRAME_BYTES });
     }
+
     let mut out = BytesMut::with_capacity(PREFIX_BYTES + length);
     out.put_u32(length as u32);
     message.encode(&mut out).map_err(|_| FrameError::Malformed)?;
     Ok(out.freeze())
 }
 
-/// Reads the message of a frame, without its prefix.
+/// Decodes a frame body, which must not include the length prefix.
 pub fn decode<M: Message + Default>(body: Bytes) -> Result<M, FrameError> {
     M::decode(body).map_err(|_| FrameError::Malformed)
 }

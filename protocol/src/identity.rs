@@ -1,29 +1,32 @@
-//! Identity: ed25519 keys and their fingerprints.
+//! Ed25519 identity keys and their fingerprints.
 //!
-//! An agent's id is the fingerprint of its first public key: SHA-256 of the 32 raw bytes. Nobody can use
-//! an id without its key, and a key has only one id, so a revocation cannot be evaded. TLS carries
-//! the same key as a raw public key (RFC 7250). Its SPKI is a fixed prefix (RFC 8410) and the 32
-//! bytes.
+//! An agent's ID is the fingerprint of its first public key: the SHA-256 hash of the 32 raw bytes.
+//! An ID is unusable without its key, and each key has exactly one ID, so revocation cannot be
+//! evaded.
+//!
+//! TLS presents the same key as a raw public key (RFC 7250), whose SPKI is a fixed prefix
+//! (RFC 8410) followed by the 32 bytes.
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use sha2::{Digest, Sha256};
 use std::fmt;
 
-/// RFC 8410: SEQUENCE { SEQUENCE { OID 1.3.101.112 } BIT STRING } of an ed25519 key.
+/// DER prefix of an ed25519 SPKI (RFC 8410):
+/// `SEQUENCE { SEQUENCE { OID 1.3.101.112 } BIT STRING }`.
 const SPKI_PREFIX: [u8; 12] =
     [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 
-/// How many keys of one kind a control plane has at once, during rotations.
+/// Maximum number of keys of each kind that a control plane can have during key rotation.
 pub const KEYS_OF_A_KIND: usize = 4;
 
-/// SHA-256 of a raw ed25519 public key. Shown as 64 hexadecimal digits.
+/// The SHA-256 hash of a raw ed25519 public key, displayed as 64 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Fingerprint([u8; 32]);
 
-/// The fingerprint of an agent's first key, which is the agent's id.
+/// An agent's ID, which is the fingerprint of its first key.
 pub type AgentId = Fingerprint;
 
-/// Why bytes are not a key or fingerprint.
+/// An error parsing a public key or fingerprint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IdentityError {
     #[error("a fingerprint is 32 bytes or 64 hexadecimal digits")]
@@ -39,17 +42,17 @@ impl Fingerprint {
         Self(Sha256::digest(key.as_bytes()).into())
     }
 
-    /// Reads the 32 raw bytes.
+    /// Creates a fingerprint from its 32 raw bytes.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, IdentityError> {
         bytes.try_into().map(Self).map_err(|_| IdentityError::Fingerprint)
     }
 
-    /// The 32 raw bytes.
+    /// Returns the 32 raw bytes.
     pub fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
 
-    /// The first eight digits, with which people tell agents apart in a log.
+    /// Returns the first eight hexadecimal digits, for identifying agents in logs.
     pub fn short(&self) -> String {
         hex::encode(&self.0[..4])
     }
@@ -75,7 +78,7 @@ impl std::str::FromStr for Fingerprint {
     }
 }
 
-/// Reads a raw public key. Weak (small-order) keys are refused.
+/// Parses a raw public key, rejecting weak (small-order) keys.
 pub fn public_key(bytes: &[u8]) -> Result<VerifyingKey, IdentityError> {
     let raw: [u8; 32] = bytes.try_into().map_err(|_| IdentityError::PublicKey)?;
     let key = VerifyingKey::from_bytes(&raw).map_err(|_| IdentityError::PublicKey)?;
@@ -85,24 +88,27 @@ pub fn public_key(bytes: &[u8]) -> Result<VerifyingKey, IdentityError> {
     Ok(key)
 }
 
-/// Reads the keys of a signed statement. Returns `None` if it has none, too many, or a damaged one.
+/// Parses the public keys in a signed statement. Returns `None` if the list is empty, too long or
+/// contains an invalid key.
 pub fn public_keys(raw: &[impl AsRef<[u8]>]) -> Option<Vec<VerifyingKey>> {
-    let keys = raw.iter().map(|key| public_key(key.as_ref()).ok());
-    (1..=KEYS_OF_A_KIND).contains(&raw.len()).then(|| keys.collect())?
+    if !(1..=KEYS_OF_A_KIND).contains(&raw.len()) {
+        return None;
+    }
+    raw.iter().map(|key| public_key(key.as_ref()).ok()).collect()
 }
 
-/// The RFC 7250 form of `key`: its SubjectPublicKeyInfo, 44 bytes.
+/// Encodes `key` as a 44-byte SubjectPublicKeyInfo, as used by RFC 7250.
 pub fn to_spki(key: &VerifyingKey) -> Vec<u8> {
     [SPKI_PREFIX.as_slice(), key.as_bytes()].concat()
 }
 
-/// Reads a SubjectPublicKeyInfo, which is what the TLS stack has of a peer.
+/// Parses a SubjectPublicKeyInfo, the form in which the TLS stack provides a peer's key.
 pub fn from_spki(spki: &[u8]) -> Result<VerifyingKey, IdentityError> {
     let raw = spki.strip_prefix(&SPKI_PREFIX).ok_or(IdentityError::PublicKey)?;
     public_key(raw)
 }
 
-/// The fingerprint of the public half of `key`.
+/// Returns the fingerprint of the public key corresponding to `key`.
 pub fn fingerprint(key: &SigningKey) -> Fingerprint {
     Fingerprint::of(&key.verifying_key())
 }

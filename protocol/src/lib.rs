@@ -1,17 +1,18 @@
-//! What HyperVerge's programs share: messages, monitors, egress rules.
+//! Types and rules shared by all HyperVerge binaries: wire messages, monitor definitions and egress
+//! policy.
 //!
-//! This crate has no I/O, no clock and no randomness. Its modules follow the seven steps of
-//! ARCHITECTURE.md:
+//! This crate performs no I/O and has no clock or source of randomness. Start with [`monitor`]. The
+//! main modules correspond to the steps in ARCHITECTURE.md:
 //!
-//! | step | module |
+//! | Step | Modules |
 //! |---|---|
 //! | 1 monitor | [`monitor`], [`probes`], [`egress`], [`dns`] |
 //! | 2 assignment | [`wire`] (`AssignmentSet`), [`envelope`] |
 //! | 4 result | [`wire`] (`ResultBatch`), [`outcome`], [`redaction`] |
 //! | 7 notification | [`backoff`] |
 //!
-//! The link itself uses [`identity`], [`token`] and [`frame`]. [`json`] reads what people send, and
-//! [`settings`] reads the configuration of every program.
+//! The connection between an agent and the control plane uses [`identity`], [`token`] and
+//! [`frame`]. [`json`] parses user input, and [`settings`] loads each binary's configuration.
 
 pub mod backoff;
 pub mod curl;
@@ -41,29 +42,29 @@ pub mod sigv4;
 pub mod token;
 pub mod trace_context;
 
-/// The protobuf messages of the link, generated from `proto/link.proto`.
+/// Protobuf messages exchanged by agents and the control plane, generated from `proto/link.proto`.
 pub mod wire {
     include!(concat!(env!("OUT_DIR"), "/hyperverge.v1.rs"));
 }
 
-/// The application protocol that both ends of the link name in their handshake.
+/// The ALPN protocol ID for connections between agents and the control plane.
 pub const ALPN: &[u8] = b"hyperverge/1";
-/// The path of the link's WebSocket, below `public_url`.
+/// Path of the WebSocket endpoint for agents, relative to `public_url`.
 pub const LINK_PATH: &str = "/link";
 
-/// The capability of an agent that learns [`wire::Addresses`].
+/// Advertised by agents that accept [`wire::Addresses`] updates.
 pub const ADDRESSES_CAPABILITY: &str = "addresses:1";
-/// The capability of a control plane that answers [`wire::Leaving`].
+/// Advertised by control planes that respond to [`wire::Leaving`].
 pub const LEAVING_CAPABILITY: &str = "leaving:1";
-/// The capability of a control plane that reads [`wire::TrustedKeys`].
+/// Advertised by control planes that accept [`wire::TrustedKeys`].
 pub const KEYS_CAPABILITY: &str = "keys:1";
-/// The capability of an agent that runs confirmation checks ([`wire::BurstOrder`]).
+/// Advertised by agents that can run confirmation checks ([`wire::BurstOrder`]).
 pub const BURST_CAPABILITY: &str = "burst:1";
-/// The capability of an agent that follows `first_due_ms` of a [`wire::Assignment`].
+/// Advertised by agents that honour `first_due_ms` in a [`wire::Assignment`].
 pub const FIRST_CHECK_CAPABILITY: &str = "first-check:1";
-/// The capability of an agent that checks monitors that nobody has saved ([`wire::TrialOrder`]).
+/// Advertised by agents that support test runs of unsaved monitors ([`wire::TrialOrder`]).
 pub const TRIAL_CAPABILITY: &str = "trial:1";
-/// The capability of an agent that answers a [`wire::TraceOrder`].
+/// Advertised by agents that can run a traceroute ([`wire::TraceOrder`]).
 pub const TRACE_CAPABILITY: &str = "trace:1";
-/// The capability of an agent that also redacts secrets in the parts of a message that it cuts.
+/// Advertised by agents that redact secrets even when truncation cuts through them.
 pub const REDACTION_CAPABILITY: &str = "redaction:1";

@@ -4,10 +4,11 @@ use crate::json::Texts;
 use crate::limits::NAME_BYTES;
 use serde::de::{Deserialize, Deserializer};
 
-/// What a name must be.
+/// The error message for an invalid name.
 pub const NAME_RULE: &str = "must be 1 to 63 letters, digits and hyphens, such as my-website";
 
-/// Whether `text` is a slug: lower-case letters, digits and inner hyphens.
+/// Returns `true` if `text` is a slug, consisting of lower-case letters, digits and interior
+/// hyphens.
 pub fn is_slug(text: &str) -> bool {
     !text.is_empty()
         && text.len() <= NAME_BYTES
@@ -16,8 +17,8 @@ pub fn is_slug(text: &str) -> bool {
         && !text.ends_with('-')
 }
 
-/// Turns `text` into a slug: `My Website` becomes `my-website`. Text that cannot become a slug
-/// stays as it is.
+/// Converts `text` to a slug, for example `My Website` to `my-website`. If that is not possible,
+/// the text is only trimmed.
 pub fn to_slug(text: String) -> String {
     if is_slug(&text) {
         return text;
@@ -29,7 +30,7 @@ pub fn to_slug(text: String) -> String {
     if is_slug(&slug) { slug } else { text.trim().to_owned() }
 }
 
-/// Reads a name, or a list of names, as [`to_slug`] does.
+/// Deserialises a name or list of names, applying [`to_slug`] to each.
 pub fn slugs<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
     T: Texts + Deserialize<'de>,

@@ -1,7 +1,8 @@
-//! Step 4 of ARCHITECTURE.md, the result: what a probe found.
+//! Check results (step 4 in ARCHITECTURE.md).
 //!
-//! A probe returns an [`Observation`] to its runner, which sends it as a `ResultRow` of a batch.
-//! `policy` and `unsupported` describe the agent, not the target, so they count as no data.
+//! A probe returns an [`Observation`] to the runner, which sends it in a batch as a `ResultRow`.
+//! The `policy` and `unsupported` outcomes describe the agent rather than the target, so they are
+//! treated as missing data.
 
 mod details;
 mod headers;
@@ -21,25 +22,27 @@ pub use measurements::Measurements;
 pub use node::with_node;
 pub use steps::StepResult;
 
-/// How one check ended.
+/// The outcome of a single check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum Outcome {
     /// The target met all expectations.
     Ok,
-    /// The target met `expect`, but exceeded a limit of `warn`.
+    /// The target satisfied `expect` but exceeded a `warn` threshold.
     Degraded,
     /// The target did not meet the expectations.
     Fail,
-    /// The policy of the agent's host forbids the check. Counts as no data.
+    /// The agent's local policy forbids the check. Treated as missing data.
     Policy,
-    /// This agent cannot make this check. Counts as no data.
+    /// The agent cannot run the check. Treated as missing data.
     Unsupported,
 }
 
-/// Why a check is not `ok`. The list is closed, because reasons are metric labels, a database
-/// column and words that people search for.
+/// The reason that a check's outcome is not `ok`.
+///
+/// This is a fixed set, because reasons are used as metric labels, database values and search
+/// terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reason {
@@ -92,7 +95,7 @@ pub enum Reason {
     Body,
     BodyTooLarge,
     Header,
-    /// The answer was not the expected one, as in a dialogue or a GraphQL query.
+    /// The response was unexpected, for example in a TCP exchange or a GraphQL query.
     Response,
     IcmpNoReply,
     IcmpUnreachable,
@@ -100,10 +103,10 @@ pub enum Reason {
     Jitter,
     Latency,
     Assertion,
-    /// The body breaks `expect.schema` or `warn.schema`.
+    /// The body does not conform to `expect.schema` or `warn.schema`.
     Schema,
     Inverted,
-    /// Some addresses fail and others work (`network.each_address`).
+    /// Some, but not all, of the addresses failed with `network.each_address` enabled.
     SomeAddresses,
     PolicyAddress,
     PolicyPort,
@@ -114,17 +117,18 @@ pub enum Reason {
     UnsupportedSpec,
     UnsupportedPermission,
     UnsupportedFamily,
-    /// The agent lacks descriptors, ports or memory. It never counts against the target.
+    /// The agent ran out of file descriptors, ports or memory. This never counts against the
+    /// target.
     AgentFault,
-    /// The token server gives no token, so the target cannot be checked.
+    /// The token endpoint did not issue a token, so the target could not be checked.
     TokenServer,
-    /// A reason that only one kind has; see [`crate::probes`].
+    /// A reason specific to one monitor kind. See [`crate::probes`].
     #[serde(skip)]
     Of(&'static ReasonInfo),
 }
 
 impl Reason {
-    /// The word used on the wire, in the database and in metrics.
+    /// Returns the string form used on the wire, in the database and in metrics.
     pub fn as_str(self) -> String {
         if let Self::Of(reason) = self {
             return reason.word.to_owned();
@@ -135,71 +139,76 @@ impl Reason {
         }
     }
 
-    /// Reads a word. Returns `None` if this version does not know it.
+    /// Parses a reason from its string form. Returns `None` if it is unknown to this version.
     pub fn parse(word: &str) -> Option<Self> {
         let shared = serde_json::from_value(serde_json::Value::String(word.to_owned())).ok();
         shared.or_else(|| ReasonInfo::find(word).map(Self::Of))
     }
 }
 
-/// How long each phase took, under blackbox_exporter's names. A phase that did not happen is
-/// `None`. With redirects, each phase is a sum.
+/// The duration of each phase of a check, named as in blackbox_exporter.
 ///
-/// A phase is the time of the network and the target. It ends when the kernel receives the data
-/// (see `probe::arrival` of the agent), not when the agent reads it. Without time stamps of the
-/// kernel it ends when the agent reads the data. A phase in which the check fails lasts until the
-/// agent notices.
+/// A phase that did not run is `None`. Durations are summed across redirects.
+///
+/// Phases measure only the network and the target. Where kernel timestamps are available, a phase
+/// ends when the kernel receives the data (see the agent's `probe::arrival`). Otherwise it ends
+/// when the agent reads the data. A phase that fails lasts until the agent detects the failure.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Phases {
-    /// From the name to its addresses.
+    /// Time taken by DNS resolution.
     pub resolve: Option<Duration>,
-    /// From SYN to SYN-ACK, as TCP measures it. If the SYN was sent again, the phase lasts until
-    /// the agent notices the connection. It includes addresses that failed before, and the tunnel
-    /// through a proxy. QUIC has no such phase, because it connects during the handshake.
+    /// Time from SYN to SYN-ACK, as measured by the TCP stack. If the SYN was retransmitted, the
+    /// phase lasts until the agent sees the connection.
+    ///
+    /// Includes failed attempts on other addresses and proxy tunnel setup. Absent for QUIC, which
+    /// connects as part of the handshake.
     pub connect: Option<Duration>,
-    /// From the ClientHello to the peer's last handshake message, without the agent's own computing
-    /// time. With QUIC, from the first packet to the established connection, which compares with
-    /// `connect` and `tls` together.
+    /// Time from the ClientHello to the peer's last handshake message, excluding the agent's CPU
+    /// time.
+    ///
+    /// For QUIC, this runs from the first packet until the connection is established, so it is
+    /// comparable to `connect` plus `tls` over TCP.
     pub tls: Option<Duration>,
-    /// From the written request to the first byte of the answer.
+    /// Time from sending the request to receiving the first byte of the response.
     pub processing: Option<Duration>,
-    /// From the first byte to the last one, or to the end of the connection if that ends the
-    /// answer.
+    /// Time from the first byte of the response to the last, or until the connection closes if that
+    /// delimits the response.
     pub transfer: Option<Duration>,
 }
 
-/// What a probe found, before it has a date and a number.
+/// The result of a probe, before it is given a timestamp and sequence number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Observation {
     pub outcome: Outcome,
     /// `None` exactly when the outcome is `Ok`.
     pub reason: Option<Reason>,
-    /// One sentence for people, at most [`crate::limits::MESSAGE_BYTES`], no secrets.
+    /// A one-sentence description for users. It contains no secrets and is at most
+    /// [`crate::limits::MAX_MESSAGE_BYTES`] long.
     pub message: String,
     /// The failure details behind `message`. Use [`Self::set_message`] to update both fields.
     pub metadata: Option<Box<MessageMetadata>>,
     pub phases: Phases,
-    /// The address that the check reached, or tried last.
+    /// The address that the check connected to, or the last one it tried.
     pub address: Option<std::net::SocketAddr>,
     /// Protocol status, e.g. HTTP 200.
     pub status: Option<u16>,
-    /// When the leaf certificate expires, Unix seconds.
+    /// The leaf certificate's expiry time, in seconds since the Unix epoch.
     pub certificate_expires_s: Option<i64>,
-    /// On failure, the beginning of the answer.
+    /// The start of the response, if the check failed.
     pub sample: Vec<u8>,
     pub redirects: u8,
     pub body_bytes: u64,
-    /// Other facts of its kind.
+    /// Additional data specific to the monitor's kind.
     pub details: Option<Box<Details>>,
-    /// The answers, for a trial that asks for them. No row has them.
+    /// Response previews, if requested by a test run. They are never included in result rows.
     pub preview: Option<Box<crate::wire::Preview>>,
 }
 
-// prost does not derive it for a message with a list of messages.
+// prost does not derive `Eq` for messages with repeated message fields.
 impl Eq for crate::wire::Preview {}
 
 impl Phases {
-    /// The sum of all phases: the time of network and target, without the agent's own time.
+    /// Returns the sum of all phases, which excludes the agent's own overhead.
     pub fn total(&self) -> Duration {
         [self.resolve, self.connect, self.tls, self.processing, self.transfer]
             .into_iter()
@@ -209,7 +218,7 @@ impl Phases {
 }
 
 impl Observation {
-    /// The facts of its kind, for the probe to fill in.
+    /// Returns the kind-specific details for the probe to fill in, creating them if necessary.
     pub fn details_mut(&mut self) -> &mut Details {
         self.details.get_or_insert_default()
     }
@@ -228,7 +237,7 @@ impl Observation {
         self.metadata = Some(message.metadata);
     }
 
-    /// An observation with nothing but outcome, reason and message.
+    /// Creates an observation with only an outcome, reason and message.
     pub fn bare(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self {
         Self {
             outcome,

@@ -1,9 +1,9 @@
-//! Regular expressions with a bounded cost, whatever the pattern and the text are.
+//! Regular expressions whose cost is bounded for any pattern and input.
 //!
-//! The engine's time is linear in the text, but also in the size of the compiled pattern:
-//! `(?:.{1,500}x){1,5}` takes 15 s for 1 MiB of text. So the compiled size has a limit. A search
-//! that could take more than [`STEPS`] steps uses a lazily built automaton, which takes one step
-//! for each byte. It gives up if its cache fills up too often.
+//! Matching time is linear in both the input and the compiled pattern: `(?:.{1,500}x){1,5}` takes
+//! 15 s on 1 MiB of text. The compiled size is therefore limited. A search that could exceed
+//! [`MAX_SEARCH_STEPS`] uses a lazy DFA instead, which takes one step per byte and gives up if its
+//! cache fills too often.
 
 use regex_automata::hybrid::dfa::DFA;
 use regex_automata::nfa::thompson;
@@ -13,18 +13,19 @@ use std::sync::OnceLock;
 
 use crate::limits::PATTERN_BYTES;
 
-/// The size of a compiled pattern, which is held in three forms.
+/// Maximum size of a compiled pattern. Each pattern is kept in three forms.
 const COMPILED_BYTES: usize = 256 * 1024;
-/// The cache for states of the automaton during one search.
+/// Size of the lazy DFA's state cache for one search.
 const CACHE_BYTES: usize = 1024 * 1024;
-/// How often that cache may fill up in one search.
+/// Maximum number of times the lazy DFA's cache may fill up during one search.
 const CACHE_FILLS: usize = 8;
-/// Steps of one search on the general engine: bytes of text times states.
+/// Maximum cost of a search on the general-purpose engine, measured as input bytes times NFA
+/// states.
 const STEPS: usize = 16 * 1024 * 1024;
-/// Nested groups.
+/// Maximum nesting depth of groups.
 const NESTING: u32 = 64;
 
-/// Why a pattern is refused. The text continues a sentence that begins with the field's name.
+/// An error compiling a pattern. The message is worded to follow a field name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PatternRule {
     #[error("must be 1 to {PATTERN_BYTES} bytes")]
@@ -35,29 +36,30 @@ pub enum PatternRule {
     TooLarge,
 }
 
-/// A search was given up, because this pattern takes too many steps on this text.
+/// The error returned when a search is aborted for taking too many steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the regular expression takes too many steps on this text")]
 pub struct TooManySteps;
 
-/// A regular expression (syntax of the crate `regex`), matched against bytes
-/// that may or may not be UTF-8.
+/// A regular expression in the `regex` crate's syntax. It matches bytes, which need not be valid
+/// UTF-8.
 #[derive(Debug)]
 pub struct Pattern {
     source_bytes: usize,
     general: meta::Regex,
     nfa: thompson::NFA,
-    /// For texts that are too long for `general`. Built at the first of them; `None` if that fails.
+    /// Fallback for inputs that are too long for `regex`. Built on first use, and `None` if
+    /// building failed.
     patient: OnceLock<Option<Box<DFA>>>,
 }
 
 impl Pattern {
-    /// Compiles `source` within the bounds of this module.
+    /// Compiles `source`, enforcing the size and nesting limits.
     pub fn parse(source: &str) -> Result<Self, PatternRule> {
         Self::compile(source, thompson::WhichCaptures::None)
     }
 
-    /// Like [`Self::parse`], for [`Self::extract`].
+    /// Like [`Self::parse`], but enables the capture groups that [`Self::extract`] needs.
     pub(crate) fn parse_with_groups(source: &str) -> Result<Self, PatternRule> {
         Self::compile(source, thompson::WhichCaptures::All)
     }
@@ -66,6 +68,7 @@ impl Pattern {
         if !(1..=PATTERN_BYTES).contains(&source.len()) {
             return Err(PatternRule::Length);
         }
+
         let syntax = syntax::Config::new().utf8(false).nest_limit(NESTING);
         let nfa = thompson::Config::new()
             .utf8(false)
@@ -76,6 +79,7 @@ impl Pattern {
             .configure(nfa)
             .build(source)
             .map_err(|error| rule(&error, error.size_limit().is_some()))?;
+
         let general = meta::Config::new()
             .utf8_empty(false)
             .which_captures(captures)
@@ -88,41 +92,46 @@ impl Pattern {
             .configure(general)
             .build(source)
             .map_err(|error| rule(&error, error.size_limit().is_some()))?;
+
         Ok(Self { source_bytes: source.len(), general, nfa, patient: OnceLock::new() })
     }
 
-    /// Length of the source text.
+    /// Returns the length of the pattern's source.
     pub(crate) fn source_bytes(&self) -> usize {
         self.source_bytes
     }
 
-    /// Size of the first of its three forms. The others are about as large.
+    /// Returns the size of the NFA. The pattern's other two compiled forms are similar in size.
     pub(crate) fn compiled_bytes(&self) -> usize {
         self.nfa.memory_usage()
     }
 
-    /// The most steps of an expression that a search of `len` bytes takes. One step is about 30 ns.
+    /// Returns the worst-case cost of searching `len` bytes, in expression evaluation steps (about
+    /// 30 ns each).
     pub fn steps(&self, len: usize) -> usize {
         let most = len.saturating_mul(self.nfa.states().len());
         1 + most.min(STEPS) / 32
     }
 
-    /// The first group of the first match, or the whole match if the pattern has no group.
+    /// Returns the first capture group of the first match, or the whole match if the pattern has no
+    /// groups.
     pub(crate) fn extract<'t>(&self, text: &'t [u8]) -> Result<Option<&'t [u8]>, TooManySteps> {
         if text.len().saturating_mul(self.nfa.states().len()) > STEPS {
             return Err(TooManySteps);
         }
+
         let mut groups = self.general.create_captures();
         self.general.captures(text, &mut groups);
         let span = groups.get_group(usize::from(groups.group_len() > 1));
         Ok(span.map(|span| &text[span.range()]))
     }
 
-    /// Whether `text` holds a match.
+    /// Returns `true` if the pattern matches anywhere in `text`.
     pub fn is_match(&self, text: &[u8]) -> Result<bool, TooManySteps> {
         if text.len().saturating_mul(self.nfa.states().len()) <= STEPS {
             return Ok(self.general.is_match(text));
         }
+
         let dfa = self.patient.get_or_init(|| patient(&self.nfa).map(Box::new));
         let dfa = dfa.as_deref().ok_or(TooManySteps)?;
         let mut cache = dfa.create_cache();
@@ -140,16 +149,18 @@ fn patient(nfa: &thompson::NFA) -> Option<DFA> {
     DFA::builder().configure(config).build_from_nfa(nfa.clone()).ok()
 }
 
-/// Takes the innermost error, which is the most precise. Only its last line, because the others
-/// quote the pattern.
+/// Converts a regex build error, using its innermost source because that is the most specific. Only
+/// the last line is kept, because the others quote the pattern.
 fn rule(error: &dyn std::error::Error, too_large: bool) -> PatternRule {
     if too_large {
         return PatternRule::TooLarge;
     }
+
     let mut innermost = error;
     while let Some(source) = innermost.source() {
         innermost = source;
     }
+
     let text = innermost.to_string();
     let sentence = text.lines().rev().find_map(|line| line.strip_prefix("error: "));
     PatternRule::Syntax(sentence.unwrap_or(&text).to_owned())
@@ -192,7 +203,9 @@ mod tests {
         assert_eq!(found(r"[ab]{90}c", &text), Ok(false));
         assert_eq!(found(r"(?:.{1,40}x){1,5}", &text), Ok(false));
         assert_eq!(found(r"[a-b]{3}$", &text), Ok(true));
-        // Every position may be the beginning, so no two stretches look alike to it.
+
+        // In random input, a match could start anywhere, so DFA states never repeat and the cache
+        // overflows.
         let mut noise = Vec::with_capacity(text.len());
         let mut x = 1_u64;
         while noise.len() < text.len() {

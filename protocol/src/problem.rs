@@ -1,10 +1,10 @@
-//! Errors in input: the field, and the rule that it breaks.
+//! Validation errors, each consisting of a field path and the rule that was violated.
 //!
-//! Every parser of this crate returns a list of them. The API answers with them (RFC 9457), the
-//! command line prints them, and the link puts them into a refusal.
+//! Every parser in this crate returns a list of these errors. The API returns them as problem
+//! details (RFC 9457), the CLI prints them, and the link includes them in rejections.
 //!
-//! A problem never repeats a value. It repeats a name only if the name cannot be a secret, which
-//! [`FieldProblem::new`] checks. Rules must not quote the input.
+//! Messages must never quote the input. Field names are included only if they do not look like
+//! secrets, which [`FieldProblem::new`] enforces.
 
 mod name;
 
@@ -12,18 +12,18 @@ pub(crate) use name::shown;
 
 use serde::{Deserialize, Serialize};
 
-/// One broken rule.
+/// A validation error for one field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FieldProblem {
-    /// The field, as a dotted path: `policy.fail_after`, `regions[2]`.
+    /// The path to the field, such as `policy.fail_after` or `regions[2]`.
     pub field: String,
-    /// The rule, as a sentence: `must be at least 1s`.
+    /// The rule that was violated, such as `must be at least 1s`.
     pub rule: String,
 }
 
 impl FieldProblem {
-    /// A problem with `field`. Parts of it that may be a secret are redacted.
+    /// Creates an error for `field`, redacting any part of the path that could be a secret.
     pub fn new(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
         Self { field: shown(field.as_ref()), rule: rule.into() }
     }

@@ -1,10 +1,13 @@
-//! Configuration: a TOML file, then the environment, then flags.
+//! Layered configuration from a TOML file, environment variables and flags, in increasing order of
+//! precedence.
 //!
-//! Every program reads its settings with [`layered`], so precedence and messages are the same
-//! everywhere. `HYPERVERGE_SECTION__KEY` in the environment sets `section.key`. For a secret,
-//! `…_FILE` names a file that holds it; the caller reads that file, because this crate has no I/O.
-//! An unknown key is an error, because somebody would rely on it. The error names the nearest known
-//! key. [`lay`] finds every error at once.
+//! Every binary loads its settings with [`layered`], so precedence and error messages are
+//! consistent. The variable `HYPERVERGE_SECTION__KEY` sets `section.key`. A secret can instead be
+//! stored in a file named by `…_FILE`, which the caller must read because this crate performs no
+//! I/O.
+//!
+//! Unknown keys are rejected, with the closest known key as a suggestion, so that a setting is
+//! never silently ignored. [`merge_layers`] collects all errors at once.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -13,8 +16,8 @@ use toml::{Table, Value};
 
 /// The prefix of environment variables that set configuration.
 pub const ENV_PREFIX: &str = "HYPERVERGE_";
-/// Variables with the same prefix that are no settings: the configuration file, and what people set for
-/// the command line on the same host.
+/// Variables that have the prefix but are not settings: the configuration file's path, and options
+/// for a CLI on the same host.
 const ENV_OTHERS: [&str; 5] = [
     "HYPERVERGE_CONFIG",
     "HYPERVERGE_URL",
@@ -22,17 +25,18 @@ const ENV_OTHERS: [&str; 5] = [
     "HYPERVERGE_PASSWORD",
     "HYPERVERGE_CA_FILE",
 ];
-/// Variables that the test suites set for the programs they start.
+/// Prefix of the variables that test suites pass to the processes they start.
 const ENV_TESTS: &str = "HYPERVERGE_TEST_";
-/// Variables for the passphrase of a backup, which is not a setting.
+/// Prefix of the variables for the backup passphrase, which is not a setting.
 const ENV_BACKUP: &str = "HYPERVERGE_BACKUP_";
-/// `hyperverge one-host` passes these to its agent. Both programs have settings of the same name.
+/// Prefix of the variables that `hyperverge one-host` forwards to its agent. A separate prefix is
+/// needed because the agent and the control plane share some setting names.
 pub const ENV_OWN_AGENT: &str = "HYPERVERGE_AGENT_";
 
-/// Why settings are refused.
+/// An error loading settings.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SettingsError {
-    /// Without the text of the line, which may hold a secret.
+    /// Invalid TOML. The offending line is not quoted, because it may contain a secret.
     #[error("{file_name}: line {line} is not valid TOML: {rule}")]
     Syntax { file_name: String, line: usize, rule: String },
     #[error("{source_name}: unknown key `{key}`{}", .nearest.as_ref().map(|n| format!("; did you mean `{n}`?")).unwrap_or_default())]
@@ -43,15 +47,15 @@ pub enum SettingsError {
     Several(Vec<Self>),
 }
 
-/// Settings, and the errors in the text that they come from.
+/// The merged settings, along with any errors found while loading them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Layered<T> {
-    /// A key with an error has its default value here.
+    /// The settings, in which invalid keys keep their default values.
     pub settings: T,
     pub problems: Vec<SettingsError>,
 }
 
-/// One setting from outside the file, such as from the environment.
+/// A setting from a source other than the file, such as an environment variable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Override {
     pub key: String,
@@ -60,13 +64,13 @@ pub struct Override {
 }
 
 impl Override {
-    /// An override by dotted key.
+    /// Creates an override for a dotted key such as `database.url`.
     pub fn new(key: &str, text: impl Into<String>, source_name: impl Into<String>) -> Self {
         Self { key: key.to_owned(), text: text.into(), source_name: source_name.into() }
     }
 
-    /// The override that an environment variable makes: `HYPERVERGE_DATABASE__URL` sets
-    /// `database.url`. Returns `None` for other variables.
+    /// Converts an environment variable to an override. For example, `HYPERVERGE_DATABASE__URL`
+    /// sets `database.url`. Returns `None` if the variable is not a setting.
     pub fn from_env(name: &str, text: &str) -> Option<Self> {
         let others = [ENV_TESTS, ENV_BACKUP, ENV_OWN_AGENT];
         if ENV_OTHERS.contains(&name) || others.iter().any(|prefix| name.starts_with(prefix)) {
@@ -77,8 +81,9 @@ impl Override {
     }
 }
 
-/// Applies `file` and then `overrides` to `T`'s defaults. Later values win. `T` must serialise
-/// every key it knows, also absent ones, as an empty string or list.
+/// Applies `file` and then `overrides` on top of `T`'s defaults. Later values take precedence.
+///
+/// `T` must serialise every key it accepts, using an empty string or list for unset values.
 pub fn layered<T>(file: Option<&str>, overrides: &[Override]) -> Result<T, SettingsError>
 where
     T: Serialize + DeserializeOwned + Default,
@@ -91,7 +96,8 @@ where
     }
 }
 
-/// Like [`layered`], but returns every error. Messages about the file use `file_name`.
+/// Like [`layered`], but returns the settings together with all errors. `file_name` identifies the
+/// file in error messages.
 pub fn lay<T>(file_name: &str, file: Option<&str>, overrides: &[Override]) -> Layered<T>
 where
     T: Serialize + DeserializeOwned + Default,
@@ -103,6 +109,7 @@ where
         places: BTreeMap::new(),
         problems: Vec::new(),
     };
+
     let text = file.unwrap_or_default();
     match text.parse::<Table>() {
         Ok(table) => layers.add_file(file_name, &table),
@@ -115,6 +122,7 @@ where
             });
         }
     }
+
     for over in overrides {
         layers.add(&over.key, &over.source_name, |old| read_as(old, &over.text));
     }
@@ -124,7 +132,7 @@ where
 struct Layers {
     known: Vec<String>,
     merged: Table,
-    /// Where each key's value came from.
+    /// The name of the source that set each key.
     places: BTreeMap<String, String>,
     problems: Vec<SettingsError>,
 }
@@ -140,7 +148,8 @@ impl Layers {
         }
     }
 
-    /// Sets `key` to the value that `read` returns. `read` gets the old value, for its type.
+    /// Sets `key` to the result of `parse`, which receives the current value in order to determine
+    /// the expected type.
     fn add(
         &mut self,
         key: &str,
@@ -150,6 +159,7 @@ impl Layers {
         if let Err(unknown) = require_known(key, &self.known, place) {
             return self.problems.push(unknown);
         }
+
         let Some(old) = at_mut(&mut self.merged, key) else { return };
         match read(old) {
             Ok(value) => {
@@ -162,7 +172,8 @@ impl Layers {
         }
     }
 
-    /// Tries each value alone, so that an error names its key.
+    /// Deserialises the merged settings. Each value is first tried in isolation, so that errors can
+    /// be attributed to a key.
     fn finish<T: DeserializeOwned + Default>(mut self, defaults: &Table) -> Layered<T> {
         for (key, place) in &self.places {
             let Some(value) = at_mut(&mut self.merged, key) else { continue };
@@ -175,6 +186,7 @@ impl Layers {
                 *value = default;
             }
         }
+
         let settings = Value::Table(self.merged).try_into().unwrap_or_else(|error| {
             self.problems.push(SettingsError::Value(error.message().to_owned()));
             T::default()
@@ -183,7 +195,7 @@ impl Layers {
     }
 }
 
-/// The value at a dotted key.
+/// Looks up a value by its dotted key.
 fn at<'a>(table: &'a Table, key: &str) -> Option<&'a Value> {
     match key.split_once('.') {
         None => table.get(key),
@@ -202,6 +214,7 @@ fn require_known(key: &str, known: &[String], source_name: &str) -> Result<(), S
     if known.iter().any(|k| k == key) {
         return Ok(());
     }
+
     let nearest = known
         .iter()
         .map(|k| (strsim::damerau_levenshtein(k, key), k))
@@ -238,7 +251,7 @@ fn rule_of_type(value: &Value) -> &'static str {
     }
 }
 
-/// Reads `text` as the type that `default` has: lists are separated by commas.
+/// Parses `text` as the same type as `default`. Lists are comma-separated.
 fn read_as(default: &Value, text: &str) -> Result<Value, &'static str> {
     let rule = rule_of_type(default);
     Ok(match default {
@@ -287,6 +300,7 @@ mod tests {
         .into_iter()
         .filter_map(|(name, text)| Override::from_env(name, text))
         .collect();
+
         let settings: Settings =
             layered(Some("[server]\nlisten = \"[::]:4\"\nworkers = 3"), &env).expect("good");
         assert_eq!(
@@ -303,9 +317,11 @@ mod tests {
             error.to_string(),
             "configuration file: unknown key `server.lisen`; did you mean `server.listen`?"
         );
+
         assert_eq!(Override::from_env("HYPERVERGE_TEST_BIN_DIR", "/x"), None);
         assert_eq!(Override::from_env("HYPERVERGE_BACKUP_PASSPHRASE", "x"), None);
         assert_eq!(Override::from_env("HYPERVERGE_TOKEN", "x"), None);
+
         let over = Override::from_env("HYPERVERGE_STATE_DRI", "x").expect("ours");
         let error = layered::<Settings>(None, &[over]).expect_err("unknown");
         assert!(
@@ -320,6 +336,7 @@ mod tests {
         let over = Override::from_env("HYPERVERGE_SERVER__WORKERS", "many").expect("ours");
         let error = layered::<Settings>(None, &[over]).expect_err("not a number");
         assert!(error.to_string().contains("server.workers must be a whole number"), "{error}");
+
         for (file, rule) in [
             ("[server]\nworkers = \"two\"", "server.workers must be a whole number"),
             ("[server]\nlisten = 4", "server.listen must be text in quotes"),
@@ -328,6 +345,7 @@ mod tests {
             let error = layered::<Settings>(Some(file), &[]).expect_err("a wrong type").to_string();
             assert!(error.contains(rule), "{error}");
         }
+
         let broken = "[server]\nlisten = \"hunter2";
         let error = layered::<Settings>(Some(broken), &[]).expect_err("no TOML").to_string();
         assert!(error.starts_with("configuration file: line 2 is not valid TOML: "), "{error}");
@@ -339,8 +357,10 @@ mod tests {
         let file = "[server]\nworkers = -1\nlisten = 4\nlisen = \"x\"\nallow = [\"a\"]";
         let over = Override::from_env("HYPERVERGE_STATE_DRI", "x").expect("ours");
         let found = lay::<Settings>("a.toml", Some(file), &[over]);
+
         let server = Server { listen: "127.0.0.1:1".into(), workers: 2, allow: vec!["a".into()] };
         assert_eq!(found.settings, Settings { server, ..Settings::default() });
+
         let text = SettingsError::Several(found.problems).to_string();
         for says in [
             "a.toml: server.listen must be text in quotes",

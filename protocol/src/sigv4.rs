@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use url::{Position, Url};
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
-/// Takes the place of the body's hash. VPC Lattice accepts nothing else.
+/// Used in place of the payload hash to leave the body unsigned. VPC Lattice requires this.
 const UNSIGNED: &str = "UNSIGNED-PAYLOAD";
 const LATTICE: &str = "vpc-lattice-svcs";
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -20,12 +20,13 @@ const RESERVED_IN_PATH: &AsciiSet = &RESERVED.remove(b'/');
 pub struct Request<'a> {
     pub method: &'a str,
     pub url: &'a Url,
-    /// The headers to sign besides `Host`.
+    /// The headers to sign, in addition to `Host`.
     pub headers: Vec<(&'a str, &'a str)>,
     pub body: &'a [u8],
 }
 
-/// The headers to add to `request`, at `now_ms` since 1970.
+/// Signs `request` and returns the headers to add to it. `now_ms` is in milliseconds since the Unix
+/// epoch.
 pub fn sign(keys: &AwsSigv4, request: &Request<'_>, now_ms: i64) -> Vec<(&'static str, String)> {
     let time = format!("{:.0}Z", utc(now_ms)).replace(['-', ':'], "");
     let (day, _) = time.split_once('T').unwrap_or_default();
@@ -36,10 +37,11 @@ pub fn sign(keys: &AwsSigv4, request: &Request<'_>, now_ms: i64) -> Vec<(&'stati
         true => UNSIGNED.to_owned(),
         false => hex::encode(Sha256::digest(request.body)),
     };
+
     let is_s3 = keys.service == "s3";
     let mut added = vec![("x-amz-date", time.clone())];
     added.extend(keys.session_token.clone().map(|token| ("x-amz-security-token", token)));
-    // `aoss` is OpenSearch Serverless.
+    // These services require the payload hash header. `aoss` is OpenSearch Serverless.
     if ["s3", "aoss", LATTICE].contains(&keys.service.as_str()) {
         added.push(("x-amz-content-sha256", body_hash.clone()));
     }
@@ -67,7 +69,7 @@ pub fn sign(keys: &AwsSigv4, request: &Request<'_>, now_ms: i64) -> Vec<(&'stati
 }
 
 fn hmac(key: &[u8], text: &str) -> Vec<u8> {
-    // HMAC takes a key of any length.
+    // This cannot fail, because HMAC accepts keys of any length.
     let mac = Hmac::<Sha256>::new_from_slice(key);
     mac.map(|mac| mac.chain_update(text).finalize().into_bytes().to_vec()).unwrap_or_default()
 }
@@ -76,11 +78,13 @@ fn single_spaces(value: &str) -> String {
     value.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// S3 signs the path as it is, encoded once. Other services drop empty segments and encode it again.
+/// Returns the canonical URI path. S3 signs the path as is, encoded once. Other services remove
+/// empty segments and encode it twice.
 fn path(url: &Url, is_s3: bool) -> String {
     if is_s3 {
         return url.path().split('/').map(encoded_once).collect::<Vec<_>>().join("/");
     }
+
     let mut path = url.path().to_owned();
     while path.contains("//") {
         path = path.replace("//", "/");
@@ -121,6 +125,7 @@ mod tests {
                 |body| Request { method: "PUT", url: &url, headers: headers.clone(), body };
             sign(&keys, &request(b"one"), 0) != sign(&keys, &request(b"two"), 0)
         };
+
         assert!(signs_body("s3", Vec::new()));
         assert!(!signs_body("s3", vec![("X-Amz-Content-Sha256", UNSIGNED)]));
         assert!(!signs_body(LATTICE, Vec::new()));

@@ -1,8 +1,8 @@
-//! Enrolment tokens: everything an agent needs to find and trust a control plane.
+//! Enrolment tokens, which contain everything an agent needs to find and trust a control plane.
 //!
-//! A token holds the link's addresses and keys, the assignment key, the region and a secret. So an
-//! agent needs no trust on first use. The text is `hvt1_` and a JSON object in unpadded base64url.
-//! The control plane stores only SHA-256 of the secret.
+//! A token includes the link's addresses and public keys, the assignment signing key, the region
+//! and a secret, so agents never rely on trust on first use. It is encoded as `hvt1_` followed by a
+//! JSON object in unpadded base64url. The control plane stores only a SHA-256 hash of the secret.
 
 use crate::identity::{self, Fingerprint};
 use crate::limits;
@@ -12,30 +12,30 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 const PREFIX: &str = "hvt1_";
-/// Bytes of a token's secret.
+/// Length of a token's secret.
 pub const SECRET_BYTES: usize = 32;
-/// The longest token text that is read.
+/// Maximum length of an encoded token.
 pub const TEXT_BYTES: usize = 8 * 1024;
 const ADDRESSES: usize = 16;
 
-/// What an enrolment token says.
+/// The decoded contents of an enrolment token.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrollmentToken {
     /// `host:port` of each gateway.
     pub addresses: Vec<String>,
-    /// The control plane's `public_url`, for networks without UDP.
+    /// The control plane's `public_url`, used on networks that block UDP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// Raw public keys that the link may present, in hexadecimal.
+    /// Hex-encoded public keys that the control plane may present on the link.
     pub link_keys: Vec<String>,
-    /// The raw public key that signs assignment sets, in hexadecimal.
+    /// The hex-encoded public key for verifying assignment sets.
     pub assignment_key: String,
-    /// The region of the agent, for people to read. The database decides.
+    /// The agent's region, for display only. The region stored in the database is authoritative.
     pub region: String,
     secret: String,
 }
 
-/// Why a token is refused.
+/// An error parsing an enrolment token.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     #[error("token must begin with {PREFIX}")]
@@ -47,7 +47,7 @@ pub enum TokenError {
 }
 
 impl EnrollmentToken {
-    /// Makes a token with a `secret` that the caller has drawn.
+    /// Creates a token. The caller must generate `secret` randomly.
     pub fn new(
         addresses: Vec<String>,
         link_keys: Vec<String>,
@@ -65,25 +65,26 @@ impl EnrollmentToken {
         }
     }
 
-    /// The text an operator copies.
+    /// Encodes the token as a string for an operator to copy.
     pub fn to_text(&self) -> String {
         let json = serde_json::to_vec(self).unwrap_or_default();
         format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(json))
     }
 
-    /// Reads the text that an operator pasted, without white space around it.
+    /// Parses and validates an encoded token, ignoring surrounding whitespace.
     pub fn parse(text: &str) -> Result<Self, TokenError> {
         let body = text.trim().strip_prefix(PREFIX).ok_or(TokenError::Prefix)?;
         if body.len() > TEXT_BYTES {
             return Err(TokenError::Damaged);
         }
+
         let json = URL_SAFE_NO_PAD.decode(body).map_err(|_| TokenError::Damaged)?;
         let token: Self = serde_json::from_slice(&json).map_err(|_| TokenError::Damaged)?;
         token.check()?;
         Ok(token)
     }
 
-    /// The raw secret. Only the link may see it.
+    /// Returns the raw secret, which must only be sent over the link.
     pub fn secret(&self) -> Result<[u8; SECRET_BYTES], TokenError> {
         let error = TokenError::Field { field: "secret", rule: "must be 32 bytes of hexadecimal" };
         let bytes = hex::decode(&self.secret).map_err(|_| error.clone())?;
@@ -91,18 +92,19 @@ impl EnrollmentToken {
     }
 
     fn check(&self) -> Result<(), TokenError> {
-        let field = |field, rule| Err(TokenError::Field { field, rule });
+        let invalid = |field, rule| Err(TokenError::Field { field, rule });
         if self.addresses.is_empty() {
-            return field("addresses", "must hold 1 to 16 addresses");
+            return invalid("addresses", "must hold 1 to 16 addresses");
         }
         check_addresses(&self.addresses, self.url.as_deref())?;
+
         if self.link_keys.is_empty() || self.link_keys.len() > identity::KEYS_OF_A_KIND {
-            return field("link_keys", "must hold 1 to 4 keys");
+            return invalid("link_keys", "must hold 1 to 4 keys");
         }
         for key in self.link_keys.iter().chain([&self.assignment_key]) {
             let raw = hex::decode(key).unwrap_or_default();
             if identity::public_key(&raw).is_err() {
-                return field("link_keys and assignment_key", "must be ed25519 public keys");
+                return invalid("link_keys and assignment_key", "must be ed25519 public keys");
             }
         }
         self.secret().map(drop)
@@ -119,29 +121,30 @@ impl std::fmt::Debug for EnrollmentToken {
     }
 }
 
-/// Checks the addresses of a token or of a statement.
+/// Validates the control plane addresses in a token or signed statement.
 pub fn check_addresses(addresses: &[String], url: Option<&str>) -> Result<(), TokenError> {
-    let field = |field, rule| Err(TokenError::Field { field, rule });
+    let invalid = |field, rule| Err(TokenError::Field { field, rule });
     if addresses.len() > ADDRESSES {
-        return field("addresses", "must hold 1 to 16 addresses");
+        return invalid("addresses", "must hold 1 to 16 addresses");
     }
     if addresses.iter().any(|a| a.len() > limits::SHORT_TEXT_BYTES || !a.contains(':')) {
-        return field("addresses", "must each be host:port");
+        return invalid("addresses", "must each be host:port");
     }
+
     let is_http =
         |url: &str| url::Url::parse(url).is_ok_and(|url| url.scheme().starts_with("http"));
     if url.is_some_and(|url| url.len() > TEXT_BYTES || !url.contains("://") || !is_http(url)) {
-        return field("url", "must be an http or https URL");
+        return invalid("url", "must be an http or https URL");
     }
     Ok(())
 }
 
-/// What the control plane stores instead of the secret.
+/// Returns the hash that the control plane stores in place of the secret.
 pub fn secret_hash(secret: &[u8]) -> [u8; 32] {
     Sha256::digest(secret).into()
 }
 
-/// The fingerprint of a key in a token's hexadecimal form.
+/// Returns the fingerprint of a hex-encoded public key from a token.
 pub fn key_fingerprint(hexadecimal: &str) -> Option<Fingerprint> {
     let raw = hex::decode(hexadecimal).ok()?;
     identity::public_key(&raw).ok().map(|key| Fingerprint::of(&key))
@@ -175,6 +178,7 @@ mod tests {
         let text = token().to_text();
         assert_eq!(EnrollmentToken::parse("abc"), Err(TokenError::Prefix));
         assert_eq!(EnrollmentToken::parse(&text[..text.len() - 7]), Err(TokenError::Damaged));
+
         let mut no_address = token();
         no_address.addresses.clear();
         assert!(matches!(

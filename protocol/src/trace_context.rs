@@ -1,21 +1,23 @@
-//! The W3C trace context of a check. It has nothing to do with the traces of routes.
+//! W3C Trace Context for checks. This is unrelated to traceroutes.
 //!
-//! Agent and control plane derive the same ids from a seed and the check's slot. All results of a
-//! monitor's revision in a region have the same seed, so packed results store it once.
+//! The agent and the control plane derive the same IDs from a seed and the check's slot. All
+//! results for one monitor revision and region share a seed, so compacted results store it only
+//! once.
 
 use sha2::{Digest, Sha256};
 use std::array::from_fn;
 use std::num::NonZeroU64;
 use uuid::Uuid;
 
-/// The name of the header.
+/// The name of the W3C Trace Context header.
 pub const TRACEPARENT: &str = "traceparent";
 
-/// What the trace ids of one monitor in one region are derived from.
+/// The seed from which a monitor's trace IDs in one region are derived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TraceSeed(pub NonZeroU64);
 
-/// The field of [`crate::wire::Details`]. Decoding it alone allocates nothing.
+/// Just the `trace_seed` field of [`crate::wire::Details`], which can be decoded without
+/// allocating.
 #[derive(prost::Message)]
 struct SeedField {
     #[prost(fixed64, tag = "11")]
@@ -28,15 +30,18 @@ impl TraceSeed {
         Self(NonZeroU64::MIN | u64::from_be_bytes(bytes))
     }
 
-    /// The seed in the encoded details of a result, if its check has sent the header.
+    /// Extracts the seed from a result's encoded details. Returns `None` if the check sent no
+    /// `traceparent` header.
     pub fn from_details(details: &[u8]) -> Option<Self> {
         let field: SeedField = prost::Message::decode(details).ok()?;
         NonZeroU64::new(field.trace_seed).map(Self)
     }
 
-    /// The span of a check. A scheduled check has the `burst_index` 0, and its `burst_id` is ignored.
+    /// Derives the trace context of a check. Scheduled checks have a `confirmation_index` of 0, in
+    /// which case `confirmation_id` is ignored.
     ///
-    /// Agents of every version and stored results depend on this formula.
+    /// This derivation must not change, because stored results and agents of all versions depend on
+    /// it.
     pub fn check(self, slot: i64, burst_id: Uuid, burst_index: i64) -> TraceContext {
         let (id, index) = if burst_index > 0 { (burst_id, burst_index) } else { (Uuid::nil(), 0) };
         let seed = self.0.get().to_be_bytes();
@@ -46,7 +51,7 @@ impl TraceSeed {
     }
 }
 
-/// A span and its trace.
+/// Identifies a span and the trace that it belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TraceContext {
     pub trace_id: [u8; 16],
@@ -54,25 +59,25 @@ pub struct TraceContext {
 }
 
 impl TraceContext {
-    /// The child span that `key` names.
+    /// Derives the context of the child span identified by `key`.
     #[must_use]
     pub fn child(self, key: &[u8]) -> Self {
         Self { span_id: digest(&[&self.span_id, key]), ..self }
     }
 
-    /// The trace id as 32 hex digits.
+    /// Returns the trace ID as 32 hex digits.
     pub fn trace_id_hex(&self) -> String {
         hex::encode(self.trace_id)
     }
 
-    /// The value of the header. It is always sampled, because nobody knows yet whether the request
-    /// will fail.
+    /// Returns the `traceparent` header value. The sampled flag is always set, because it is not
+    /// yet known whether the request will fail.
     pub fn traceparent(&self) -> String {
         format!("00-{}-{}-01", self.trace_id_hex(), hex::encode(self.span_id))
     }
 }
 
-/// The first bytes of a SHA-256.
+/// Returns the first `BYTES` bytes of the SHA-256 hash of `parts`.
 fn digest<const BYTES: usize>(parts: &[&[u8]]) -> [u8; BYTES] {
     let hash = parts.iter().fold(Sha256::new(), Digest::chain_update).finalize();
     from_fn(|at| hash[at])

@@ -1,11 +1,13 @@
-//! Reads `[log] level`.
+//! Parses the `[log] level` setting.
 
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::{Directive, LevelFilter};
 
-/// These crates log whole requests and frames below `info`, with the secrets of monitors. They stay
-/// at `info` unless the level names them. The filter compares prefixes: `hyper` would match this
-/// program's crates too, so the list has `hyper::`.
+/// Crates whose debug and trace logs include entire requests and frames, which may contain secrets.
+/// They are capped at `info` unless a directive names them.
+///
+/// Targets are matched by prefix, so the list has `hyper::` to avoid matching the `hyperverge`
+/// crates.
 const VERBOSE: [&str; 11] = [
     "h2",
     "h3",
@@ -20,7 +22,7 @@ const VERBOSE: [&str; 11] = [
     "tonic",
 ];
 
-/// Names of levels in other loggers, such as syslog and Node, with the level here.
+/// Maps level names from other loggers, such as syslog and Node.js, to `tracing` levels.
 const OTHER_NAMES: [(&str, &str); 9] = [
     ("emergency", "error"),
     ("alert", "error"),
@@ -33,27 +35,30 @@ const OTHER_NAMES: [(&str, &str); 9] = [
     ("silly", "trace"),
 ];
 
-/// A level that cannot be read. The text continues a sentence that begins with the setting's name.
+/// An invalid log level. The message is written to follow the setting's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("must be error, warn, info, debug or trace, or directives such as info,quinn=debug")]
 pub struct LevelError;
 
-/// Makes the filter for `level`. A level without a crate applies to this program's own crates.
+/// Builds the filter for `level`. A bare level applies to HyperVerge's own crates.
 ///
 /// # Errors
-/// When `level` is neither a level nor a list of directives.
+///
+/// Returns an error if `level` is neither a level nor a list of directives.
 pub fn filter(level: &str) -> Result<EnvFilter, LevelError> {
     let words = || level.split(',').map(|word| known_name(word.trim()));
     let has_level = words().any(|word| word.parse::<LevelFilter>().is_ok());
     if !has_level && words().any(is_misspelt) {
         return Err(LevelError);
     }
+
     let trimmed = words().collect::<Vec<_>>().join(",");
     let filter = EnvFilter::try_new(trimmed).map_err(|_| LevelError)?;
     let general = words().filter_map(|word| word.parse::<LevelFilter>().ok()).max();
     if general.is_none_or(|general| general <= LevelFilter::INFO) {
         return Ok(filter);
     }
+
     let named = |target: &str| {
         words().any(|word| word.starts_with(target.trim_end_matches(':')) && !is_ours(word))
     };
@@ -68,8 +73,10 @@ fn known_name(word: &str) -> &str {
     other.map_or(word, |(_, ours)| ours)
 }
 
-/// Refuses misspelt levels: `inof` would be the name of a crate, and turn all others off. Names of
-/// modules without a level are accepted, such as `sqlx::query`.
+/// Returns `true` if `directive` looks like a misspelt level.
+///
+/// A typo such as `inof` would be parsed as a crate name and disable all other logging. Module
+/// paths such as `sqlx::query` aren't treated as typos.
 fn is_misspelt(word: &str) -> bool {
     let plain = !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphabetic());
     plain && word.parse::<LevelFilter>().is_err() && !VERBOSE.contains(&word)
@@ -98,6 +105,7 @@ mod tests {
                 ]
             })
         };
+
         assert_eq!(enabled("info"), [false, false, false, false, true]);
         assert_eq!(enabled("trace"), [true, false, false, false, true]);
         assert_eq!(enabled("debug,hyperverge_agent=trace"), [true, false, false, false, true]);

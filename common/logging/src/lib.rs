@@ -1,11 +1,15 @@
-//! Logs of the agent and the control plane: one line for each event, on standard error.
+//! Logging for the agent and the control plane, with one line per event on stderr.
 //!
-//! Logging never ends or blocks the program. A separate thread writes the lines from a queue of
-//! limited size. If the queue is full, or standard error is blocked (a full disk, a reader that
-//! hangs), lines are dropped. A later line says how many.
+//! Logging never blocks or crashes the process. A dedicated thread writes lines from a bounded
+//! queue. If the queue is full or stderr is unavailable (for example, the disk is full or the
+//! reader hangs), lines are dropped and a later line reports how many.
 //!
-//! [`start`] starts logging. Dropping its [`Logging`] writes the waiting lines. [`finish`] does the
-//! same before an `exit`, and [`last_words`] before it prints why the program ends.
+//! Call [`start`] to initialise logging. Dropping the returned [`LoggingGuard`] flushes the queue.
+//! Before calling `exit`, use [`finish`] to flush, or [`print_exit_message`] to flush and print a
+//! final message.
+//!
+//! `filter` parses the log level, `output` counts lost lines, and `target` provides macros with
+//! stable log targets.
 
 mod filter;
 mod output;
@@ -28,24 +32,24 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
-/// Lines that may wait to be written. Further lines are dropped.
+/// Maximum number of lines waiting to be written. Further lines are dropped.
 const WAITING_LINES: usize = 8_192;
-/// How long the program waits for standard error when it ends.
+/// Maximum time to wait for stderr when the process exits.
 const LAST_WRITE: Duration = Duration::from_millis(1_500);
 
 static WRITER: Mutex<Option<WorkerGuard>> = Mutex::new(None);
 static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 
-/// The format of a line.
+/// The output format for log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
-    /// One JSON object for each line.
+    /// One JSON object per line.
     Json,
-    /// For people.
+    /// Human-readable text.
     Text,
 }
 
-/// Why logging cannot start or change.
+/// An error that occurred while initialising or reconfiguring logging.
 #[derive(Debug, thiserror::Error)]
 pub enum LoggingError {
     #[error(transparent)]
@@ -56,7 +60,7 @@ pub enum LoggingError {
     Change(#[from] reload::Error),
 }
 
-/// Writes the waiting lines when it is dropped.
+/// Flushes queued log lines when dropped.
 #[derive(Debug)]
 #[must_use = "logging ends when this is dropped"]
 pub struct Logging(());
@@ -67,10 +71,11 @@ impl Drop for Logging {
     }
 }
 
-/// Starts logging, once for each process. Panics are logged too.
+/// Initialises logging and installs a hook that logs panics. Call this once per process.
 ///
 /// # Errors
-/// When `level` is not a level, or logging has started before.
+///
+/// Returns an error if `level` is invalid or logging is already initialised.
 pub fn start(level: &str, format: Format) -> Result<Logging, LoggingError> {
     let (filter, handle) = reload::Layer::new(filter(level)?);
     let output = Output::new(std::io::stderr());
@@ -81,6 +86,7 @@ pub fn start(level: &str, format: Format) -> Result<Logging, LoggingError> {
         .thread_name("log")
         .finish(output);
     dropped.set(writer.error_counter()).ok();
+
     let lines = tracing_subscriber::fmt::layer()
         .with_writer(writer)
         .with_ansi(std::io::stderr().is_terminal())
@@ -93,22 +99,24 @@ pub fn start(level: &str, format: Format) -> Result<Logging, LoggingError> {
         }
         Format::Text => registry.with(lines).try_init()?,
     }
+
     FILTER.set(handle).ok();
     *WRITER.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(guard);
     std::panic::set_hook(Box::new(log_panic));
     Ok(Logging(()))
 }
 
-/// Changes the level while the program runs.
+/// Changes the log level at runtime.
 ///
 /// # Errors
-/// When `level` is not a level. The old one stays.
+///
+/// Returns an error if `level` is invalid, in which case the current level is kept.
 pub fn set_level(level: &str) -> Result<(), LoggingError> {
     let filter = filter(level)?;
     FILTER.get().map_or(Ok(()), |handle| handle.reload(filter)).map_err(Into::into)
 }
 
-/// Writes the waiting lines and ends logging, within a time limit.
+/// Flushes queued lines and stops logging, giving up after a timeout.
 pub fn finish() {
     let guard = WRITER.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).take();
     if let Some(guard) = guard {
@@ -116,14 +124,14 @@ pub fn finish() {
     }
 }
 
-/// Ends logging, then prints why the program ends, within a time limit.
+/// Stops logging and then writes a final message to `out`, giving up after a timeout.
 pub fn last_words(mut out: impl Write + Send + 'static, text: &str) {
     finish();
     let line = format!("{text}\n");
     within_limit(move || out.write_all(line.as_bytes()).unwrap_or_default());
 }
 
-/// Runs `write` in a separate thread, and stops waiting for it if it hangs.
+/// Runs `write` on a separate thread, and waits at most `FLUSH_TIMEOUT` for it to finish.
 fn within_limit(write: impl FnOnce() + Send + 'static) {
     let (done, ended) = mpsc::channel::<()>();
     let thread = std::thread::Builder::new().spawn(move || {
@@ -131,12 +139,13 @@ fn within_limit(write: impl FnOnce() + Send + 'static) {
         drop(done);
     });
     if thread.is_ok() {
-        // An error means that the thread has ended or that the time is over.
+        // This always returns an error: either the thread dropped the sender or the timeout
+        // elapsed.
         ended.recv_timeout(LAST_WRITE).unwrap_or_default();
     }
 }
 
-/// Logs a panic. The default hook writes to standard error itself, which could block.
+/// Logs a panic. This replaces the default hook, which writes directly to stderr and could block.
 fn log_panic(panic: &PanicHookInfo<'_>) {
     let place = panic.location().map(ToString::to_string).unwrap_or_default();
     let reason = panic.payload_as_str().unwrap_or("no reason given");

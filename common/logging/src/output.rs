@@ -1,15 +1,15 @@
-//! The output for log lines. It counts the lines that it cannot write.
+//! A log writer that counts the lines it fails to write.
 
 use std::io::{self, ErrorKind, Write};
 use std::sync::{Arc, OnceLock};
 use tracing_appender::non_blocking::ErrorCounter;
 
-/// Accepts every line. A line that cannot be written is counted as lost.
+/// A writer that never returns an error, and counts failed lines as lost instead.
 pub(crate) struct Output<W> {
     out: W,
-    /// Whether the last line was written.
+    /// Whether the last line was written successfully.
     works: bool,
-    /// Whether only the beginning of the last line was written.
+    /// Whether the last line was only partially written.
     torn: bool,
     failed: usize,
     reported: usize,
@@ -22,7 +22,8 @@ impl<W: Write> Output<W> {
         Self { out, works: true, torn: false, failed: 0, reported: 0, dropped }
     }
 
-    /// Where the counter of the queue in front of this output belongs.
+    /// Returns the cell in which to store the log queue's dropped-line counter, once the queue has
+    /// been created.
     pub(crate) fn dropped_by_the_queue(&self) -> Arc<OnceLock<ErrorCounter>> {
         self.dropped.clone()
     }
@@ -32,6 +33,7 @@ impl<W: Write> Output<W> {
             self.out.write_all(b"\n")?;
             self.torn = false;
         }
+
         let mut rest = line;
         while !rest.is_empty() {
             match self.out.write(rest) {
@@ -45,7 +47,8 @@ impl<W: Write> Output<W> {
         Ok(())
     }
 
-    /// Lines lost since the last report. `None` if a new report would be useless.
+    /// Returns the number of lines lost since the last report, or `None` if there are none or
+    /// writes are still failing.
     fn new_losses(&mut self) -> Option<usize> {
         let dropped = self.dropped.get().map_or(0, ErrorCounter::dropped_lines);
         let lost = self.failed.saturating_add(dropped);
@@ -65,7 +68,8 @@ impl<W: Write> Write for Output<W> {
         Ok(line.len())
     }
 
-    /// Called when no line waits, so there is room for a report in the queue.
+    /// Reports lost lines. This is called when the queue is empty, so the report itself won't be
+    /// dropped.
     fn flush(&mut self) -> io::Result<()> {
         if let Some(lines) = self.new_losses() {
             tracing::warn!(lines, "log lines were lost");
@@ -78,7 +82,7 @@ impl<W: Write> Write for Output<W> {
 mod tests {
     use super::*;
 
-    /// A disk with room for some bytes.
+    /// A fake disk with limited free space.
     struct Disk {
         text: String,
         room: usize,
@@ -108,6 +112,7 @@ mod tests {
             assert_eq!(output.write(line.as_bytes()).expect("never fails"), line.len());
         }
         assert_eq!(output.new_losses(), None, "a report would be lost as well");
+
         output.out.room = 100;
         output.write_all(b"four\n").expect("never fails");
         assert_eq!(output.new_losses(), Some(2));

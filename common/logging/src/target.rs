@@ -1,10 +1,10 @@
-//! The target of a log line.
+//! Stable log targets.
 //!
-//! Operators filter by target, as in `hyperverge_control_plane::api=debug`. So a target stays the
-//! same when its code moves to another crate or file. The macros here replace those of `tracing`, and look
-//! up the target at compile time.
+//! Operators filter logs by target, as in `hyperverge_control_plane::api=debug`, so a target must
+//! not change when its code moves to another crate or file. The macros in this module replace those
+//! of `tracing`, and look up the target at compile time.
 
-/// The start of a module's path, and the start of its target. The first match counts.
+/// Maps module path prefixes to log target prefixes. The first match is used.
 const TARGETS: [(&str, &str); 14] = [
     ("hyperverge_agent::spool::writer::acknowledge", "hyperverge_agent::spool::writer"),
     ("hyperverge_agent::spool::writer::reconcile", "hyperverge_agent::spool::writer"),
@@ -22,10 +22,10 @@ const TARGETS: [(&str, &str); 14] = [
     ("hyperverge_control_store", "hyperverge_control_plane::store"),
 ];
 
-/// A longer target does not compile.
+/// Maximum length of a log target. Exceeding it is a compile error.
 const TARGET_BYTES: usize = 96;
 
-/// The target of one module.
+/// A module's log target, computed at compile time.
 #[derive(Debug)]
 pub struct Target {
     bytes: [u8; TARGET_BYTES],
@@ -33,7 +33,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// Finds the target of a `module_path!()`. A module that the table lacks is its own target.
+    /// Returns the log target for a `module_path!()`. Modules not in the table use their own path.
     pub const fn of(module: &str) -> Self {
         let empty = Self { bytes: [0; TARGET_BYTES], length: 0 };
         let mut row = 0;
@@ -62,7 +62,7 @@ impl Target {
     }
 }
 
-/// The one of the standard library cannot run at compile time.
+/// A `const` version of `slice::strip_prefix`.
 const fn strip_prefix<'a>(text: &'a [u8], prefix: &[u8]) -> Option<&'a [u8]> {
     match (text, prefix) {
         (_, []) => Some(text),
@@ -73,11 +73,11 @@ const fn strip_prefix<'a>(text: &'a [u8], prefix: &[u8]) -> Option<&'a [u8]> {
     }
 }
 
-/// The target of the calling module.
+/// Expands to the log target of the calling module.
 #[macro_export]
 macro_rules! target {
     () => {{
-        const TARGET: &$crate::Target = &$crate::Target::of(module_path!());
+        const TARGET: &$crate::Target = &$crate::Target::for_module(module_path!());
         TARGET.as_str()
     }};
 }
@@ -93,13 +93,13 @@ macro_rules! event {
     };
 }
 
-/// Logs that somebody must act.
+/// Logs an error that requires action from an operator.
 #[macro_export]
 macro_rules! error {
     ($($fields:tt)+) => { $crate::event!(ERROR, $($fields)+) };
 }
 
-/// Logs that somebody may have to act.
+/// Logs a problem that may require action from an operator.
 #[macro_export]
 macro_rules! warn {
     ($($fields:tt)+) => { $crate::event!(WARN, $($fields)+) };
@@ -111,7 +111,7 @@ macro_rules! info {
     ($($fields:tt)+) => { $crate::event!(INFO, $($fields)+) };
 }
 
-/// Logs a request, or an event of a session.
+/// Logs an individual request or session event.
 #[macro_export]
 macro_rules! debug {
     ($($fields:tt)+) => { $crate::event!(DEBUG, $($fields)+) };
@@ -123,7 +123,7 @@ macro_rules! trace {
     ($($fields:tt)+) => { $crate::event!(TRACE, $($fields)+) };
 }
 
-/// Makes a span, whose fields appear in each line that is logged within it.
+/// Creates a span whose fields are added to every line logged inside it.
 #[macro_export]
 macro_rules! info_span {
     ($($fields:tt)+) => { $crate::tracing::info_span!(target: $crate::target!(), $($fields)+) };

@@ -1,18 +1,19 @@
-//! Reserves ports for programs that need the same port after a restart.
+//! Reserves ports for processes that need the same port after a restart. See [`ReservedPort`].
 //!
-//! Port 0 gives a new port each time. A free port from the kernel's own range may go to an
-//! outgoing connection before the program uses it. So these ports are below that range, and
-//! a locked file reserves each one among the processes of this user.
+//! Binding port 0 gives a different port each time, and a free ephemeral port may be taken by an
+//! outgoing connection before it is used. This crate therefore picks ports below the ephemeral
+//! range, and uses lock files to reserve them among the current user's processes.
 
 use anyhow::{Context, Result, bail};
 use std::fs::{File, OpenOptions};
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::path::PathBuf;
 
-/// Below the ranges for outgoing connections: from 32768 in Linux, from 49152 at IANA.
+/// The ports to choose from. They are below the ephemeral range, which starts at 32768 on Linux and
+/// at 49152 according to IANA.
 const RANGE: std::ops::Range<u16> = 21_000..31_000;
 
-/// A loopback port that is free for TCP and UDP. No other [`ReservedPort`] has it.
+/// An exclusive reservation of a loopback port that is free for both TCP and UDP.
 #[derive(Debug)]
 pub struct ReservedPort {
     number: u16,
@@ -25,7 +26,9 @@ impl ReservedPort {
     pub fn reserve() -> Result<Self> {
         let folder = lock_folder();
         std::fs::create_dir_all(&folder).with_context(|| format!("making {}", folder.display()))?;
-        // Each process starts at another port, so that two processes seldom try the same one.
+
+        // Derive the starting port from the PID, so that processes rarely compete for the same
+        // port.
         let start = usize::try_from(std::process::id()).unwrap_or_default() * 7 % RANGE.len();
         for number in RANGE.skip(start).chain(RANGE.take(start)) {
             let path = folder.join(number.to_string());
@@ -39,15 +42,16 @@ impl ReservedPort {
                 return Ok(Self { number, _lock: lock });
             }
         }
+
         bail!("no free port between {} and {}", RANGE.start, RANGE.end)
     }
 
-    /// The port's number.
+    /// Returns the port number.
     pub fn number(&self) -> u16 {
         self.number
     }
 
-    /// The port on 127.0.0.1, as text.
+    /// Returns the address in the form `127.0.0.1:<port>`.
     pub fn address(&self) -> String {
         format!("127.0.0.1:{}", self.number)
     }
@@ -58,7 +62,8 @@ fn is_free(number: u16) -> bool {
     TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()
 }
 
-/// The folder of the locked files. Each user has one, because others may not lock these files.
+/// Returns the directory for lock files. It is per user, because users can't lock each other's
+/// files.
 fn lock_folder() -> PathBuf {
     let user = rustix::process::getuid().as_raw();
     std::env::temp_dir().join(format!("hyperverge-ports-{user}"))

@@ -1,16 +1,16 @@
-//! PEM files of certificate authorities.
+//! Reads CA certificates from PEM files.
 
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
 use std::fs::File;
 use std::io::{self, Read};
 
-/// Certificates that one file may hold.
+/// Maximum number of certificates in a CA file.
 pub const CERTIFICATES: usize = 1_024;
-/// Bytes that one file may have.
+/// Maximum size of a CA file.
 const FILE_BYTES: u64 = 4 * 1024 * 1024;
 
-/// Why `[tls] ca_file` cannot be used.
+/// An error that occurred while loading `[tls] ca_file`.
 #[derive(Debug, thiserror::Error)]
 pub enum CaFileError {
     #[error("tls.ca_file: cannot read {path}")]
@@ -19,7 +19,7 @@ pub enum CaFileError {
     Content { path: String, source: PemError },
 }
 
-/// Why a text holds no usable authorities.
+/// An error that occurred while parsing PEM-encoded CA certificates.
 #[derive(Debug, thiserror::Error)]
 pub enum PemError {
     #[error("must hold 1 to {CERTIFICATES} certificates in PEM form")]
@@ -28,7 +28,8 @@ pub enum PemError {
     Authority { number: usize, source: rustls::Error },
 }
 
-/// All certificates in `pem`. `None` if one is broken, or if there are none or too many.
+/// Parses all certificates in `pem`. Returns `None` if any is malformed, or if there are none or
+/// too many.
 pub fn certificates(pem: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
     let found: Result<Vec<_>, _> =
         CertificateDer::pem_slice_iter(pem).take(CERTIFICATES + 1).collect();

@@ -1,7 +1,8 @@
-//! The certificate authorities that a program trusts when it connects over TLS.
+//! The certificate authorities (CAs) trusted for outgoing TLS connections.
 //!
-//! [`Roots::default`] is the built-in list. At the start, a program adds its `[tls] ca_file` and
-//! the host's trust store. All its connections share the result.
+//! [`Roots::default`] returns the built-in list. At startup, each binary adds its `[tls] ca_file`
+//! and the host's trust store, and shares the result across all connections. `roots` builds the
+//! store, and `ca_file` reads PEM files.
 
 mod ca_file;
 mod roots;

@@ -1,4 +1,4 @@
-//! The built-in list of authorities, and what a host adds to it.
+//! The built-in root CAs, plus any that the host adds.
 
 use crate::ca_file::{self, CaFileError, PemError};
 use rustls::RootCertStore;
@@ -13,17 +13,18 @@ pub struct Roots {
 }
 
 impl Default for Roots {
-    /// The built-in list: the authorities that Mozilla trusts.
+    /// Returns the built-in roots, which are the CAs that Mozilla trusts.
     fn default() -> Self {
         Self { store: webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect(), added: Vec::new() }
     }
 }
 
 impl Roots {
-    /// Adds the certificates of the file that `[tls] ca_file` names. An empty path adds none.
+    /// Adds the certificates from the `[tls] ca_file` at `path`. Does nothing if `path` is empty.
     ///
     /// # Errors
-    /// When the file cannot be read, or holds anything but usable certificates.
+    ///
+    /// Returns an error if the file can't be read or doesn't consist of valid certificates.
     pub fn with_file(self, path: &str) -> Result<Self, CaFileError> {
         if path.is_empty() {
             return Ok(self);
@@ -35,7 +36,8 @@ impl Roots {
     /// Adds the certificates in `pem`.
     ///
     /// # Errors
-    /// When there are none or too many, or one is not usable.
+    ///
+    /// Returns an error if any certificate is invalid, or if there are none or too many.
     pub fn with_pem(mut self, pem: &[u8]) -> Result<Self, PemError> {
         let certificates = ca_file::certificates(pem).ok_or(PemError::Count)?;
         for (index, certificate) in certificates.into_iter().enumerate() {
@@ -45,8 +47,8 @@ impl Roots {
         Ok(self)
     }
 
-    /// Adds the host's trust store, or that of `SSL_CERT_FILE` and `SSL_CERT_DIR`. Certificates
-    /// that cannot be read are skipped, and the log has their number.
+    /// Adds the host's trust store, which `SSL_CERT_FILE` and `SSL_CERT_DIR` can override. Invalid
+    /// certificates are skipped, and their count is logged.
     pub fn with_host_store(self) -> Self {
         self.with_found(rustls_native_certs::load_native_certs())
     }
@@ -57,6 +59,7 @@ impl Roots {
         for certificate in found.certs {
             problems.extend(self.add(certificate).err().map(|error| error.to_string()));
         }
+
         if let Some(first) = problems.first() {
             let left_out = problems.len();
             tracing::warn!(
@@ -65,22 +68,23 @@ impl Roots {
                 "certificates of the host's trust store cannot be read"
             );
         }
+
         let added = self.added.len() - before;
         tracing::info!(added, "the host's trust store is in use");
         self
     }
 
-    /// Everything that is trusted.
+    /// Returns the store of all trusted roots.
     pub fn store(&self) -> &RootCertStore {
         &self.store
     }
 
-    /// The certificates that are not in the built-in list.
+    /// Returns the trusted certificates that aren't in the built-in list.
     pub fn added(&self) -> &[CertificateDer<'static>] {
         &self.added
     }
 
-    /// Skips an authority that is known already, because each one slows down the verification.
+    /// Adds a CA unless it is already trusted, because duplicates slow down verification.
     fn add(&mut self, certificate: CertificateDer<'static>) -> Result<(), rustls::Error> {
         self.store.add(certificate.clone())?;
         let roots = &mut self.store.roots;
@@ -146,6 +150,7 @@ mod tests {
             let text = message(&error);
             assert!(text.contains(&path) && text.contains(problem), "{text}");
         }
+
         let folder = folder.path().display().to_string();
         let text = message(&Roots::default().with_file(&folder).expect_err("a folder"));
         assert!(text.contains("directory"), "{text}");
@@ -163,6 +168,7 @@ mod tests {
         let added = |file: Option<&Path>, folder: Option<&Path>| {
             Roots::default().with_found(load_certs_from_paths(file, folder)).added().len()
         };
+
         assert_eq!(added(None, None), 0);
         assert_eq!(added(Some(&folder.path().join("missing.pem")), None), 0);
         let broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";

@@ -1,11 +1,15 @@
-//! Streams of bytes through networks that only pass HTTP. Agent and control plane share them.
+//! Tunnels byte streams through networks that only allow HTTP. Used by both the agent and the
+//! control plane.
+//!
+//! `proxy` opens a CONNECT tunnel through an HTTP proxy, and `websocket` carries a byte stream over
+//! a WebSocket.
 
 pub mod proxy;
 pub mod websocket;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// A stream of bytes in both directions.
+/// A bidirectional byte stream.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for S {}

@@ -1,4 +1,4 @@
-//! Asks an HTTP proxy for a tunnel (RFC 9110, CONNECT).
+//! Opens a tunnel through an HTTP proxy using CONNECT (RFC 9110).
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -6,17 +6,18 @@ use hyperverge_protocol::egress::Proxy;
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// The longest head of a proxy's answer.
+/// Maximum size of the proxy's response headers.
 const HEAD_BYTES: usize = 64 * 1024;
 
-/// The value of `Proxy-Authorization`, if the proxy has a user.
+/// Returns the value of the `Proxy-Authorization` header, if the proxy has credentials.
 pub fn authorization(proxy: &Proxy) -> Option<String> {
     let (user, password) = proxy.credentials.as_ref()?;
     Some(format!("Basic {}", STANDARD.encode(format!("{user}:{password}"))))
 }
 
-/// Asks for a tunnel to `target` (`host:port`), and returns the status of the answer. Reads no byte
-/// beyond the head, because the tunnel follows.
+/// Requests a tunnel to `target` (`host:port`) and returns the response status.
+///
+/// Reading stops at the end of the headers, because any further bytes belong to the tunnel.
 pub async fn connect<S>(stream: &mut S, proxy: &Proxy, target: &str) -> io::Result<u16>
 where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -26,6 +27,7 @@ where
     let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{login}\r\n");
     stream.write_all(request.as_bytes()).await?;
     stream.flush().await?;
+
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         if head.len() >= HEAD_BYTES {
@@ -33,6 +35,7 @@ where
         }
         head.push(stream.read_u8().await?);
     }
+
     let status =
         String::from_utf8_lossy(&head).split_whitespace().nth(1).and_then(|it| it.parse().ok());
     status.ok_or_else(|| io::Error::other("its answer is not HTTP"))

@@ -1,4 +1,4 @@
-//! A stream of bytes in the binary messages of a WebSocket (RFC 6455).
+//! Carries a byte stream in binary WebSocket messages (RFC 6455).
 
 use crate::Stream;
 use bytes::{Bytes, BytesMut};
@@ -13,14 +13,15 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use tokio_util::task::AbortOnDropHandle;
 
-/// The most bytes that are sent in one message.
+/// Maximum size of an outgoing message.
 const MESSAGE_BYTES: usize = 16 * 1024;
-/// The largest message that is read, and the buffer of each direction.
+/// Size of the buffer in each direction, and the maximum size of an incoming message.
 const BUFFER_BYTES: usize = 64 * 1024;
-/// How often the server pings. So the client soon notices a dead connection, and proxies keep it.
+/// Interval between server pings, which let the client detect a dead connection quickly and stop
+/// proxies from closing it as idle.
 pub const PING_EVERY: Duration = Duration::from_secs(2);
 
-/// Why a server gave no WebSocket.
+/// An error that occurred while upgrading a connection to a WebSocket.
 #[derive(Debug, thiserror::Error)]
 pub enum UpgradeError {
     #[error("the server answered {0}")]
@@ -29,7 +30,8 @@ pub enum UpgradeError {
     Other(String),
 }
 
-/// The task that moves the bytes of a stream. Dropping it closes the connection.
+/// A handle to the task that relays data between the stream and the WebSocket. Dropping it closes
+/// the connection.
 #[derive(Debug)]
 pub struct Pump {
     task: AbortOnDropHandle<()>,
@@ -37,18 +39,19 @@ pub struct Pump {
 }
 
 impl Pump {
-    /// How many messages have arrived, pings included.
+    /// Returns the number of messages received, including pings.
     pub fn received(&self) -> u64 {
         self.received.load(Relaxed)
     }
 
-    /// Waits until the peer has closed. It does so when it has read the end of the stream.
+    /// Waits for the peer to close the connection, which it does after reading the end of the
+    /// stream.
     pub async fn closed(self) {
         let _aborted = self.task.await;
     }
 }
 
-/// Upgrades a connection to `url`, which begins with `ws://` or `wss://`.
+/// Performs the client handshake over `stream`. `url` must start with `ws://` or `wss://`.
 pub async fn connect(url: &str, stream: impl Stream) -> Result<(DuplexStream, Pump), UpgradeError> {
     match client_async_with_config(url, stream, Some(config())).await {
         Ok((socket, _)) => Ok(start(socket, Role::Client)),
@@ -57,12 +60,13 @@ pub async fn connect(url: &str, stream: impl Stream) -> Result<(DuplexStream, Pu
     }
 }
 
-/// The answer to a request for a WebSocket. `None` if it is another request.
+/// Builds the response that accepts a WebSocket upgrade, or returns `None` if `request` isn't an
+/// upgrade request.
 pub fn response<B: Default>(request: &http::Request<B>) -> Option<http::Response<B>> {
     create_response_with_body(request, B::default).ok()
 }
 
-/// Serves a connection after [`response`] was sent.
+/// Starts the server side of a connection, after [`upgrade_response`] has been sent.
 pub async fn accept(stream: impl Stream) -> (DuplexStream, Pump) {
     let socket = WebSocketStream::from_raw_socket(stream, Role::Server, Some(config())).await;
     start(socket, Role::Server)
@@ -91,16 +95,18 @@ async fn pump(
 ) {
     let (mut sink, mut messages) = socket.split();
     let (mut reader, mut writer) = tokio::io::split(stream);
+
     let incoming = async {
         while let Some(Ok(message)) = messages.next().await {
             received.fetch_add(1, Relaxed);
             if let Message::Binary(bytes) = message {
-                // Reading goes on without a reader. Closing with unread data would discard what is
-                // not sent yet.
+                // Keep reading even if the local reader has gone, because closing a socket with
+                // unread data discards any unsent data.
                 let _dropped = writer.write_all(&bytes).await;
             }
         }
     };
+
     let outgoing = async {
         let mut pings = tokio::time::interval(PING_EVERY);
         pings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -120,6 +126,7 @@ async fn pump(
         let _broken = sink.close().await;
         std::future::pending::<()>().await;
     };
+
     tokio::select! {
         () = incoming => {}
         () = outgoing => {}
@@ -136,6 +143,7 @@ mod tests {
         let client = WebSocketStream::from_raw_socket(one, Role::Client, Some(config())).await;
         let (mut sending, sender) = start(client, Role::Client);
         let (mut receiving, _receiver) = accept(other).await;
+
         let sent: Vec<u8> = (0..1_000_000u32).map(|number| (number % 251) as u8).collect();
         let mut arrived = Vec::new();
         let send = async {
@@ -143,6 +151,7 @@ mod tests {
             sending.shutdown().await.unwrap();
             sender.closed().await;
         };
+
         let ((), read) = tokio::join!(send, receiving.read_to_end(&mut arrived));
         assert_eq!(read.unwrap(), sent.len());
         assert!(arrived == sent);

@@ -1,4 +1,4 @@
-//! Converts the credentials of a command to `http.auth`.
+//! Converts a command's credentials to `http.auth`.
 
 use super::headers::Headers;
 use super::report;
@@ -8,16 +8,16 @@ use url::Url;
 
 #[derive(Debug, Default)]
 pub(super) struct Credentials<'a> {
-    /// `user:password`.
+    /// The value of `--user`, in the form `user:password`.
     pub(super) user: Option<&'a str>,
     pub(super) is_digest: bool,
     pub(super) bearer: Option<&'a str>,
-    /// `provider[:provider[:region[:service]]]`.
+    /// The value of `--aws-sigv4`, in the form `provider[:provider[:region[:service]]]`.
     pub(super) signature: Option<&'a str>,
 }
 
 impl Credentials<'_> {
-    /// Takes the headers that become part of the result.
+    /// Builds the monitor's authentication settings, removing any `headers` that they replace.
     pub(super) fn auth(
         &self,
         url: &Url,
@@ -33,6 +33,7 @@ impl Credentials<'_> {
         if let Some(token) = self.bearer {
             return from_header(&format!("Bearer {token}"), headers);
         }
+
         let login = self.login(url, left_out);
         match self.signature {
             Some(providers) => {
@@ -56,6 +57,7 @@ impl Credentials<'_> {
             return is_given
                 .then(|| Basic { username: decoded(username), password: decoded(password) });
         };
+
         let (username, password) = user.split_once(':').unwrap_or_else(|| {
             report(left_out, "the password, for which curl would ask: the monitor's is empty");
             (user, "")
@@ -64,7 +66,8 @@ impl Credentials<'_> {
     }
 }
 
-/// Anything but a well-formed bearer token stays a header.
+/// Converts an `Authorization` value to bearer authentication. Anything other than a well-formed
+/// bearer token is kept as a header.
 fn from_header(header: &str, headers: &mut Headers) -> Option<Auth> {
     let is_token = |token: &&str| {
         (1..=crate::limits::CREDENTIAL_BYTES).contains(&token.len())
@@ -79,17 +82,20 @@ fn from_header(header: &str, headers: &mut Headers) -> Option<Auth> {
 
 fn signature(providers: &str, login: Basic, url: &Url, headers: &mut Headers) -> Option<Auth> {
     let mut parts = providers.split(':');
-    // Other providers sign with other names for the algorithm and the headers.
+    // Only AWS is supported, because other providers use different algorithm and header names.
     let is_aws = parts.next()?.eq_ignore_ascii_case("aws")
         && parts.next().is_none_or(|second| second.eq_ignore_ascii_case("amz"));
     if !is_aws {
         return None;
     }
-    // curl takes what is missing from a host such as `sqs.eu-west-1.amazonaws.com`.
+
+    // Like curl, infer a missing region or service from a host such as
+    // `sqs.eu-west-1.amazonaws.com`.
     let label = |at| url.domain()?.split('.').nth(at);
     let region = parts.next().or_else(|| label(1))?.to_owned();
     let service = parts.next().or_else(|| label(0))?.to_owned();
-    // Each check signs its own time.
+
+    // Drop any fixed date, because each check is signed with the current time.
     headers.take("x-amz-date");
     Some(Auth::AwsSigv4(AwsSigv4 {
         access_key_id: login.username,

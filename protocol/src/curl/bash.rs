@@ -1,4 +1,5 @@
-//! Splits a command as bash does, but expands no variables and runs nothing.
+//! Splits a command into words using bash's quoting rules, without expanding variables or running
+//! commands.
 
 use super::shell::{REST, Words};
 use super::{CurlRule, report};
@@ -9,7 +10,8 @@ const BINARY: &str = "bytes that are not UTF-8: the monitor has them as Latin-1 
 
 struct Reader<'a> {
     chars: Chars<'a>,
-    /// Bytes, because `$'…'` can write one character as several escapes. `None` between words.
+    /// The current word, or `None` between words. Stored as bytes because `$'…'` can encode one
+    /// character as several byte escapes.
     word: Option<Vec<u8>>,
     found: Words,
 }
@@ -24,12 +26,14 @@ pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
             '\\' => reader.escaped(),
             '#' if reader.word.is_none() => drop(reader.chars.find(|c| *c == '\n')),
             ';' | '&' | '|' | '<' | '>' => break,
-            // A line without a backslash continues too, because pasting often loses it.
+            // A newline only ends the command if another `curl` follows, because trailing
+            // backslashes are often lost when pasting.
             '\n' if reader.chars.as_str().trim_start().starts_with("curl ") => break,
             _ if c.is_whitespace() => reader.end_word(),
             _ => reader.push_expandable(c),
         }
     }
+
     reader.end_word();
     if !reader.chars.as_str().trim().is_empty() {
         report(&mut reader.found.left_out, REST);
@@ -39,15 +43,16 @@ pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
 
 impl Reader<'_> {
     fn skip(&mut self, text: &str) -> bool {
-        let rest = self.chars.as_str().strip_prefix(text);
-        rest.map(|rest| self.chars = rest.chars()).is_some()
+        let Some(rest) = self.chars.as_str().strip_prefix(text) else { return false };
+        self.chars = rest.chars();
+        true
     }
 
     fn push(&mut self, c: char) {
         self.word.get_or_insert_default().extend(c.encode_utf8(&mut [0; 4]).as_bytes());
     }
 
-    /// Adds a character at a place where bash would expand a variable.
+    /// Appends `c` to the current word, recording a warning if bash would start an expansion there.
     fn push_expandable(&mut self, c: char) {
         let begins_name = |c: char| c.is_ascii_alphabetic() || "_{(".contains(c);
         if c == '`' || (c == '$' && self.chars.as_str().starts_with(begins_name)) {
@@ -61,7 +66,7 @@ impl Reader<'_> {
         let mut word = String::new();
         for chunk in bytes.utf8_chunks() {
             word.push_str(chunk.valid());
-            // Firefox writes `ä` as `\xe4`.
+            // Decode invalid UTF-8 as Latin-1, because Firefox writes `ä` as `\xe4`.
             word.extend(chunk.invalid().iter().copied().map(char::from));
         }
         if word.len() != bytes.len() {
@@ -70,10 +75,11 @@ impl Reader<'_> {
         self.found.words.push(word);
     }
 
-    /// Reads what follows a backslash outside quotes.
+    /// Reads the escaped character or line continuation after an unquoted backslash.
     fn escaped(&mut self) {
         let rest = self.chars.as_str().trim_start_matches([' ', '\t', '\r']);
-        // A field of one line turns the line break into a space.
+        // Also accept a backslash and a space between words as a continuation, because single-line
+        // input fields replace newlines with spaces.
         if rest.starts_with('\n') || (self.word.is_none() && rest != self.chars.as_str()) {
             self.chars = rest.strip_prefix('\n').unwrap_or(rest).chars();
         } else if let Some(c) = self.chars.next() {
@@ -116,7 +122,7 @@ impl Reader<'_> {
             return self.word.get_or_insert_default().push(code as u8);
         }
         if let Some(mut code) = self.number("u", 16, 4).or_else(|| self.number("U", 16, 8)) {
-            // Browsers write an emoji as its two UTF-16 units.
+            // Browsers encode emoji as UTF-16 surrogate pairs.
             if (0xd800..0xdc00).contains(&code)
                 && let Some(low) = self.number("\\u", 16, 4)
             {
@@ -124,6 +130,7 @@ impl Reader<'_> {
             }
             return self.push(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER));
         }
+
         let meant = match self.chars.clone().next() {
             Some('n') => '\n',
             Some('r') => '\r',
@@ -140,7 +147,8 @@ impl Reader<'_> {
         self.push(meant);
     }
 
-    /// Reads `prefix` and up to `digits` digits, or nothing.
+    /// Reads `prefix` followed by up to `max_digits` digits. Consumes nothing if the input doesn't
+    /// match.
     fn number(&mut self, prefix: &str, radix: u32, digits: usize) -> Option<u32> {
         let rest = self.chars.as_str().strip_prefix(prefix)?;
         let length = rest.chars().take(digits).take_while(|c| c.is_digit(radix)).count();

@@ -1,4 +1,4 @@
-//! The body of a request, which curl joins from its data options.
+//! Builds a request body by joining curl's data options.
 
 use url::form_urlencoded::byte_serialize;
 
@@ -6,9 +6,9 @@ use url::form_urlencoded::byte_serialize;
 pub(super) struct Body {
     pub(super) text: Option<String>,
     pub(super) is_json: bool,
-    /// Whether a part is missing, because it is a file or a multipart form.
+    /// Whether part of the body was omitted because it comes from a file or a multipart form.
     pub(super) is_incomplete: bool,
-    /// Whether a file is the whole body, which curl sends with PUT.
+    /// Whether the body is an uploaded file, which curl sends with PUT.
     pub(super) is_upload: bool,
 }
 
@@ -27,7 +27,8 @@ impl Body {
     }
 }
 
-/// Encodes `content`, `=content` or `name=content`. The name is encoded already.
+/// URL-encodes a field given as `content`, `=content` or `name=content`. The name is assumed to be
+/// encoded already.
 pub(super) fn encoded(field: &str) -> String {
     let (name, content) = field.split_once('=').unwrap_or(("", field));
     let content: String = byte_serialize(content.as_bytes()).collect();

@@ -1,7 +1,7 @@
-//! Splits a command for the Windows command prompt.
+//! Splits a command written for the Windows command prompt.
 //!
-//! There are two steps, as on Windows: the prompt removes its carets, and the program splits the
-//! rest at spaces outside quotes.
+//! As on Windows, there are two passes: the first removes caret escapes, and the second splits the
+//! result at unquoted spaces.
 
 use super::CurlRule;
 use super::shell::{REST, Words};
@@ -13,7 +13,7 @@ pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
     Ok(Words { words: words(&line)?, left_out })
 }
 
-/// Returns the first command, and what follows it.
+/// Removes caret escapes from the first command. Returns that command and the remaining input.
 fn without_carets(command: &str) -> (String, &str) {
     let (mut line, mut chars, mut is_quoted) = (String::new(), command.chars(), false);
     while let Some(c) = chars.next() {

@@ -1,15 +1,15 @@
-//! Converts a curl command to a monitor, for the command line and the console.
+//! Converts a curl command to a monitor, for the CLI and the web console.
 //!
-//! The command is only read. Nothing runs, and no file that it names is opened.
+//! The command is only parsed. It is never executed, and files that it refers to are never opened.
 //!
-//! | step | module |
+//! | Step | Modules |
 //! |---|---|
-//! | split the command into words | `shell`, with `bash` or `cmd` |
-//! | pair each option with its value | `options` |
-//! | collect what the options say | `request`, `body` |
-//! | build the monitor | `monitor`, `headers`, `auth` |
+//! | Split the command into words | `shell`, using `bash` or `cmd` |
+//! | Pair each option with its value | `options` |
+//! | Apply the options to a request | `request`, `body` |
+//! | Build the monitor | `monitor`, `headers`, `auth` |
 //!
-//! To convert one more option, add it to the table in `options`, and use it in `request`.
+//! To support a new option, add it to the table in `options` and handle it in `request`.
 
 mod auth;
 mod bash;
@@ -26,20 +26,21 @@ mod tests;
 use crate::monitor::MonitorSpec;
 use request::Request;
 
-/// The longest command. It has room for the largest body with its escapes.
+/// Maximum length of a command, which allows for the largest request body after escaping.
 pub const COMMAND_BYTES: usize = 256 * 1024;
-/// The most options and URLs of a command.
+/// Maximum number of options and URLs in a command.
 const ARGUMENTS: usize = 512;
 
-/// A valid monitor, and what it lacks of its command.
+/// A valid monitor, along with the parts of the command that couldn't be converted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conversion {
     pub monitor: MonitorSpec,
-    /// Names options and headers, but never their values, which may be secrets.
+    /// Describes the omitted options and headers. Their values are never included, because they may
+    /// be secrets.
     pub left_out: Vec<String>,
 }
 
-/// Why a command is refused. The text continues a sentence that begins with "the command".
+/// The reason a command was rejected. The message is written to follow the words "the command".
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CurlRule {
     #[error("must be at most {COMMAND_BYTES} bytes")]
@@ -58,12 +59,12 @@ pub enum CurlRule {
     Url,
     #[error("must use the method GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS")]
     Method,
-    /// Has the rules that the monitor breaks.
+    /// The resulting monitor is invalid. Contains the validation errors.
     #[error("must give a valid monitor: {0}")]
     Monitor(String),
 }
 
-/// Converts a command as it is written for bash or for the Windows command prompt.
+/// Converts a curl command written for bash or the Windows command prompt to a monitor.
 pub fn convert(command: &str) -> Result<Conversion, CurlRule> {
     if command.len() > COMMAND_BYTES {
         return Err(CurlRule::Length);
@@ -76,7 +77,7 @@ pub fn convert(command: &str) -> Result<Conversion, CurlRule> {
     monitor::build(request)
 }
 
-/// Adds a line to a report, unless it is there already.
+/// Adds `description` to the list of omitted items, unless it is already present.
 fn report(left_out: &mut Vec<String>, what: impl Into<String>) {
     let what = what.into();
     if !left_out.contains(&what) {

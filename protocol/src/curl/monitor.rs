@@ -1,4 +1,4 @@
-//! Builds the monitor that sends the request of a command.
+//! Builds a monitor from a parsed curl request.
 
 use super::request::Request;
 use super::{Conversion, CurlRule, report};
@@ -9,7 +9,7 @@ use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode
 use serde_json::json;
 use url::Url;
 
-/// The longest word of a path that becomes part of a name.
+/// Maximum length of a word from the URL path that can be used in the monitor's name.
 const WORD_BYTES: usize = 16;
 
 pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlRule> {
@@ -19,6 +19,7 @@ pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlRule> {
     let mut url = url(&mut request)?;
     let auth = request.credentials.auth(&url, &mut request.headers, &mut request.left_out);
     url.set_username("").and_then(|()| url.set_password(None)).map_err(|()| CurlRule::Url)?;
+
     let least = json!({ "name": name(&url), "target": url.as_str() });
     let mut monitor: MonitorSpec = serde_json::from_value(least).map_err(|_| CurlRule::Url)?;
     monitor.http.auth = auth;
@@ -30,8 +31,10 @@ pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlRule> {
     monitor.http.version = request.version;
     monitor.http.proxy = request.proxy.as_deref().map(|text| proxy(text, request.proxy_user));
     monitor.network.family = request.family;
+
     let Request { headers, mut left_out, .. } = request;
     headers.add_to(&mut monitor, &mut left_out);
+
     let rules: Vec<String> =
         monitor.check().iter().map(|one| format!("`{}` {}", one.field, one.rule)).collect();
     if !rules.is_empty() {
@@ -41,7 +44,8 @@ pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlRule> {
 }
 
 fn url(request: &mut Request<'_>) -> Result<Url, CurlRule> {
-    // The value of an unknown option looks like a URL without a scheme.
+    // Prefer a URL with a scheme, because an unknown option's value is indistinguishable from a URL
+    // without one.
     let absolute = request.urls.iter().find(|url| url.contains("://"));
     let mut text = match (absolute, request.urls.first()) {
         (Some(url), _) => (*url).to_owned(),
@@ -56,6 +60,7 @@ fn url(request: &mut Request<'_>) -> Result<Url, CurlRule> {
             text = text.replace(&format!("\\{bracket}"), bracket);
         }
     }
+
     let url = Url::parse(&text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     let mut url = url.ok_or(CurlRule::Url)?;
     url.set_fragment(None);
@@ -67,7 +72,8 @@ fn url(request: &mut Request<'_>) -> Result<Url, CurlRule> {
     Ok(url)
 }
 
-/// The host, and the path up to its first part that may be an id or a secret.
+/// Derives a monitor name from the host and path, stopping at the first segment that looks like an
+/// ID or a secret.
 fn name(url: &Url) -> String {
     let is_word = |word: &str| {
         let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());
@@ -76,6 +82,7 @@ fn name(url: &Url) -> String {
             && letters.bytes().all(|b| b.is_ascii_lowercase())
     };
     let is_plain = |part: &&str| part.split(['-', '_', '.']).all(is_word);
+
     let parts = url.host_str().into_iter().chain(url.path().split('/').take_while(is_plain));
     let words = parts.flat_map(|part| part.split(|c: char| !c.is_ascii_alphanumeric()));
     let mut name = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
@@ -107,6 +114,7 @@ fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
     if body.is_json {
         headers.set_default("Accept", "application/json");
     }
+
     let Some(text) = body.text.take() else { return };
     if matches!(monitor.http.method, Method::Get | Method::Head) {
         let method = monitor.http.method.as_str();
@@ -116,6 +124,7 @@ fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
             format!("its body, because a {method} request has none. The monitor is paused"),
         );
     }
+
     let subtype = if body.is_json { "json" } else { "x-www-form-urlencoded" };
     headers.set_default("Content-Type", &format!("application/{subtype}"));
     monitor.http.body = Some(text);
@@ -131,6 +140,7 @@ fn set_limits(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
             report(&mut request.left_out, format!("`--max-redirs`: it is {REDIRECTS} instead"));
         }
     }
+
     if let Some(wanted) = request.timeout {
         let allowed = wanted.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
         let timeout = Span::from_millis((allowed.as_secs_f64() * 1000.0).round() as u64);
@@ -141,10 +151,10 @@ fn set_limits(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
     }
 }
 
-/// Writes out the scheme and the port that curl assumes.
+/// Builds a full proxy URL, filling in curl's default scheme and port.
 fn proxy(text: &str, user: Option<&str>) -> String {
     let (scheme, rest) = text.split_once("://").unwrap_or(("http", text));
-    // A check always lets the proxy look up the name.
+    // `socks5h` is equivalent to `socks5` here, because checks always let the proxy resolve names.
     let scheme = if scheme == "socks5h" { "socks5" } else { scheme };
     let rest = rest.trim_end_matches('/');
     let (own_user, host) = rest.rsplit_once('@').map_or((None, rest), |(a, b)| (Some(a), b));
@@ -153,6 +163,7 @@ fn proxy(text: &str, user: Option<&str>) -> String {
         let parts = parts.map(|part| utf8_percent_encode(&part, NON_ALPHANUMERIC).to_string());
         parts.collect::<Vec<_>>().join(":") + "@"
     });
+
     let port = match (host.contains(':') && !host.ends_with(']'), scheme) {
         (true, _) => "",
         (false, "https") => ":443",

@@ -1,24 +1,25 @@
-//! The options of curl: their names, and whether they take a value.
+//! Parses curl's command-line options.
 
 use super::{ARGUMENTS, CurlRule};
 
-/// An option with its value, or a URL, which has the name `url`.
+/// An option and its value. A positional URL is represented as the `url` option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Argument<'a> {
     /// The long name without its hyphens, or the letter of an unknown short option.
     pub(super) name: &'a str,
-    /// Empty if the option takes none.
+    /// The option's value, or an empty string if it doesn't take one.
     pub(super) value: &'a str,
 }
 
-/// Each short option, followed by its long name.
+/// Space-separated entries, each consisting of a short option's letter followed by its long name.
 const SHORT: &str = "0http1.0 4ipv4 6ipv6 #progress-bar Auser-agent bcookie ccookie-jar \
     Ccontinue-at ddata Ddump-header ereferer Ecert ffail Fform ggloboff Gget Hheader iinclude \
     Ihead kinsecure Kconfig Llocation mmax-time nnetrc Nno-buffer ooutput Oremote-name \
     pproxytunnel qdisable rrange ssilent Sshow-error Tupload-file uuser Uproxy-user vverbose \
     wwrite-out xproxy Xrequest yspeed-time Yspeed-limit ztime-cond";
 
-/// Options with a value. Those that a monitor lacks are here too, or their value would be a URL.
+/// Options that take a value. Unsupported options are included so that their values aren't mistaken
+/// for URLs.
 const WITH_VALUE: &str = "abstract-unix-socket alt-svc aws-sigv4 cacert capath cert cert-type \
     ciphers config connect-timeout connect-to continue-at cookie cookie-jar curves data \
     data-ascii data-binary data-raw data-urlencode dns-servers doh-url dump-header etag-compare \
@@ -30,7 +31,7 @@ const WITH_VALUE: &str = "abstract-unix-socket alt-svc aws-sigv4 cacert capath c
     socks5-hostname speed-limit speed-time stderr time-cond tls-max tls13-ciphers trace \
     trace-ascii unix-socket upload-file url url-query user user-agent variable write-out";
 
-/// Options that only change what curl prints, or that ask for what a check does anyway.
+/// Options that only affect curl's output, or that match a check's default behaviour.
 const NEUTRAL: &str = "basic disable dump-header fail fail-with-body http2 include no-buffer \
     no-progress-meter output output-dir progress-bar remote-name show-error show-headers silent \
     stderr tlsv1.2 trace trace-ascii verbose write-out";
@@ -39,7 +40,7 @@ fn is_in(list: &str, name: &str) -> bool {
     list.split(' ').any(|known| known == name)
 }
 
-/// Returns the arguments that are not neutral.
+/// Parses `words` into arguments, dropping those in `IGNORED_OPTIONS`.
 pub(super) fn read(words: &[String]) -> Result<Vec<Argument<'_>>, CurlRule> {
     let (mut arguments, mut words) = (Vec::new(), words.iter().map(String::as_str));
     while let Some(word) = words.next() {
@@ -59,11 +60,13 @@ pub(super) fn read(words: &[String]) -> Result<Vec<Argument<'_>>, CurlRule> {
             return Err(CurlRule::Arguments);
         }
     }
+
     arguments.retain(|argument| !is_in(NEUTRAL, argument.name));
     Ok(arguments)
 }
 
-/// Reads joined short options, such as `-sSLXPOST`. The first one with a value takes the rest.
+/// Parses combined short options, such as `-sSLXPOST`. The first option that takes a value consumes
+/// the remaining letters.
 fn read_letters<'a>(
     letters: &'a str,
     words: &mut impl Iterator<Item = &'a str>,

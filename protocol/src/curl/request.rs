@@ -1,4 +1,4 @@
-//! Collects what the options of a command say. Their order only matters for repeated options.
+//! Accumulates a command's options into a request. Order only matters for repeated options.
 
 use super::auth::Credentials;
 use super::body::{self, Body};
@@ -14,11 +14,12 @@ pub(super) struct Request<'a> {
     pub(super) urls: Vec<&'a str>,
     /// Encoded parameters to add to the URL.
     pub(super) query: Vec<String>,
-    /// Whether a backslash before a bracket of the URL is plain text.
+    /// Whether `--globoff` is set, in which case a backslash before a bracket in the URL is
+    /// literal.
     pub(super) is_url_literal: bool,
     pub(super) method: Option<&'a str>,
     pub(super) is_head: bool,
-    /// Whether the data goes into the URL.
+    /// Whether `--get` is set, which sends the data in the query string instead of the body.
     pub(super) is_get: bool,
     pub(super) headers: Headers,
     pub(super) body: Body,
@@ -102,7 +103,7 @@ impl<'a> Request<'a> {
     }
 }
 
-/// Whether curl would take the option's content from a file.
+/// Returns `true` if curl would read the option's content from a file.
 fn names_file(option: &str, value: &str) -> bool {
     match option {
         "data" | "data-ascii" | "data-binary" | "json" | "header" => value.starts_with('@'),

@@ -1,8 +1,8 @@
-//! Splits a command into words, by the rules of the shell for which it is written.
+//! Detects which shell a command was written for, and splits the command into words.
 
 use super::{CurlRule, bash, cmd};
 
-/// The report's line for a second command, a pipe or a redirection.
+/// The warning recorded for a second command, a pipe or a redirection.
 pub(super) const REST: &str = "what follows the first command";
 
 #[derive(Debug, Default)]
@@ -14,7 +14,7 @@ pub(super) struct Words {
 /// Returns the words after `curl`.
 pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
     let command = command.trim_start_matches('\u{feff}').trim();
-    // Manuals print a prompt before their commands.
+    // Strip the shell prompt that documentation often puts before a command.
     let command = command.strip_prefix("$ ").unwrap_or(command).trim_start();
     let (program, rest) = command.split_once(char::is_whitespace).unwrap_or((command, ""));
     let program = program.rsplit(['/', '\\']).next().unwrap_or(program).to_ascii_lowercase();
@@ -23,13 +23,15 @@ pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
         "curl.exe" => true,
         _ => return Err(CurlRule::NotCurl),
     };
+
     match has_cmd_quoting(rest).unwrap_or(is_windows) {
         true => cmd::split(rest),
         false => bash::split(rest),
     }
 }
 
-/// The first escape outside double quotes decides. `None` without such an escape.
+/// Returns whether the command uses `cmd.exe` quoting, based on the first escape outside double
+/// quotes. Returns `None` if there is no such escape.
 fn has_cmd_quoting(command: &str) -> Option<bool> {
     let mut chars = command.chars();
     let mut is_quoted = false;

@@ -1,10 +1,11 @@
-//! Whole commands, and the monitors and reports that they give.
+//! End-to-end tests for converting curl commands to monitors.
 
 use super::*;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-/// Compares the monitor's fields at these JSON pointers, and the beginnings of the report's lines.
+/// Converts `command` and checks the result. `fields` maps JSON pointers to expected values, and
+/// `warnings` lists the expected prefix of each omission.
 #[track_caller]
 fn assert_gives(command: &str, fields: Value, report: &[&str]) {
     let Conversion { monitor, left_out } = convert(command).expect(command);
@@ -38,6 +39,7 @@ fn the_forms_of_all_browsers_give_the_same_request() {
 -H 'Accept-Encoding: gzip, deflate, br' \
 -H 'Cookie: a=1; b=2' \
 --data-binary $'{"note":"it\'s\\n!"}'"#;
+
     let fields = json!({
         "/name": "shop-example-v1-cart",
         "/target": "https://shop.example/v1/cart?ids[]=1&q=%2F",
@@ -81,11 +83,13 @@ fn data_options_give_method_body_and_type() {
         "/http/headers": { "Content-Type": "application/x-www-form-urlencoded" },
     });
     assert_gives("curl a.example -d a=1 --data-urlencode 'b=x&y' --data-raw @c", form, &[]);
+
     let json = json!({
         "/http/method": "PUT", "/http/body": "[1]",
         "/http/headers": { "Accept": "application/json", "Content-Type": "application/json" },
     });
     assert_gives("curl -XPUT --json [1] --url a.example", json, &[]);
+
     let query = json!({ "/target": "http://a.example/?a=1&b=2", "/http/method": "HEAD" });
     assert_gives("curl -IG -d b=2 'a.example?a=1#top'", query, &[]);
     assert_gives("curl -X GET -d a a.example", json!({ "/http/body": null }), &["its body"]);
@@ -121,6 +125,7 @@ fn credentials_become_auth() {
         let fields = json!({ "/http/auth": auth, "/http/headers": {} });
         assert_gives(&format!("curl {command}"), fields, &[]);
     }
+
     let header = json!({ "/http/auth": null, "/http/headers": { "Authorization": "Token a" } });
     assert_gives("curl a.example -u a:b -H 'Authorization: Token a'", header, &["other cred"]);
 }
@@ -133,6 +138,7 @@ fn connection_options_are_converted_within_their_limits() {
     });
     assert_gives("curl -skLm2.5 --max-redirs 3 -x proxy.example -U ann:p@ a.example", fields, &[]);
     assert_gives("curl a.example", json!({ "/http/redirects": 0 }), &[]);
+
     let lowered = json!({ "/http/redirects": 10, "/timeout": "1m" });
     let report = ["the option `--retry`", "`--max-redirs`", "`--max-time`"];
     assert_gives("curl -L --max-redirs -1 -m 600 --retry 3 a.example", lowered, &report);
@@ -159,6 +165,7 @@ fn bad_commands_are_refused_with_their_rule() {
     ] {
         assert_eq!(convert(&command), Err(rule));
     }
+
     let rule = convert("curl a.example -x socks4://b.example").expect_err("refused").to_string();
     assert!(rule.contains("`http.proxy` must be"), "{rule}");
 }

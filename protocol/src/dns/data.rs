@@ -1,4 +1,4 @@
-//! The data of a record, as in a zone file (RFC 1035, section 5.1).
+//! DNS record data in zone file format (RFC 1035, section 5.1).
 
 use super::name::{DomainName, NameRule, unescape, write_escaped};
 use crate::monitor::RecordType;
@@ -6,12 +6,12 @@ use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
-/// Data of one record, without its owner, TTL and class.
+/// The data of a DNS record, excluding its owner name, TTL and class.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordData {
     A(Ipv4Addr),
     Aaaa(Ipv6Addr),
-    /// RFC 8659. The tag is in lower case.
+    /// A CAA record (RFC 8659). The tag is lower case.
     Caa {
         flags: u8,
         tag: String,
@@ -23,7 +23,7 @@ pub enum RecordData {
         preference: u16,
         exchange: DomainName,
     },
-    /// Times in seconds.
+    /// An SOA record. Intervals are in seconds.
     Soa {
         primary: DomainName,
         mailbox: DomainName,
@@ -33,33 +33,31 @@ pub enum RecordData {
         expire: u32,
         minimum: u32,
     },
-    /// RFC 2782.
+    /// An SRV record (RFC 2782).
     Srv {
         priority: u16,
         weight: u16,
         port: u16,
         target: DomainName,
     },
-    /// The data of an SVCB or HTTPS record (RFC 9460). Parameters are in the order of their
-    /// numbers.
+    /// An SVCB or HTTPS record (RFC 9460). Parameters are sorted by key number.
     Service {
         priority: u16,
         target: DomainName,
         parameters: Vec<(String, String)>,
     },
-    /// RFC 6698.
+    /// A TLSA record (RFC 6698).
     Tlsa {
         usage: u8,
         selector: u8,
         matching: u8,
         data: Vec<u8>,
     },
-    /// The strings of the record.
+    /// The character strings of a TXT record.
     Txt(Vec<Vec<u8>>),
 }
 
-/// Why a text is not the data of a record. The text continues a sentence that begins with the
-/// field's name.
+/// An error parsing record data. The message is worded to follow a field name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DataRule {
     #[error("must be the data of a record of type {}, such as {}", .0.as_str(), example(*.0))]
@@ -70,7 +68,7 @@ pub enum DataRule {
     Quote,
 }
 
-/// An example for each type, which errors show.
+/// Returns example data for the record type, for use in error messages.
 fn example(record: RecordType) -> &'static str {
     match record {
         RecordType::A => "192.0.2.1",
@@ -87,8 +85,7 @@ fn example(record: RecordType) -> &'static str {
     }
 }
 
-/// The type of a record in the authority section. A single name is a name server. Anything longer
-/// is the start of authority.
+/// Infers the type of an authority section record: NS if `text` is a single name, otherwise SOA.
 pub fn authority_type(text: &str) -> RecordType {
     match text.split_ascii_whitespace().nth(1) {
         None => RecordType::Ns,
@@ -97,14 +94,15 @@ pub fn authority_type(text: &str) -> RecordType {
 }
 
 impl RecordData {
-    /// Reads the data of a `record`. Text of a TXT record without quotes is one string, with its
-    /// spaces.
+    /// Parses record data of the given type. Unquoted TXT data is treated as a single string,
+    /// including any spaces.
     pub fn parse(record: RecordType, text: &str) -> Result<Self, DataRule> {
         let text = text.trim_matches([' ', '\t']);
         let shape = DataRule::Shape(record);
         if record == RecordType::Txt && !text.starts_with('"') {
             return if text.is_empty() { Err(shape) } else { Ok(Self::Txt(vec![text.into()])) };
         }
+
         let words = words(text)?;
         let mut words = Words { words: words.into_iter(), record };
         let data = match record {
@@ -148,11 +146,14 @@ impl RecordData {
                 Self::Txt(strings.collect::<Result<_, _>>()?)
             }
         };
+
         if words.words.next().is_some() { Err(shape) } else { Ok(data) }
     }
 
-    /// Whether two records mean the same. Readers join the strings of a TXT record (RFC 7208,
-    /// section 3.3), so the way it is split does not matter.
+    /// Returns `true` if the two records are equivalent.
+    ///
+    /// TXT strings are concatenated before comparing, because clients do the same (RFC 7208,
+    /// section 3.3).
     pub fn same(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Txt(a), Self::Txt(b)) => a.concat() == b.concat(),
@@ -213,7 +214,7 @@ fn quote(f: &mut fmt::Formatter<'_>, string: &[u8]) -> fmt::Result {
     f.write_str("\"")
 }
 
-/// A word of a zone file, with its escapes.
+/// A zone file token whose escape sequences have not been decoded yet.
 struct Word {
     text: String,
     quoted: bool,
@@ -238,6 +239,7 @@ fn words(text: &str) -> Result<Vec<Word>, DataRule> {
         if rest.is_empty() {
             return Ok(words);
         }
+
         let quoted = rest.starts_with('"');
         let body = if quoted { &rest[1..] } else { rest };
         let end = end_of_word(body, quoted).ok_or(DataRule::Quote)?;
@@ -246,7 +248,7 @@ fn words(text: &str) -> Result<Vec<Word>, DataRule> {
     }
 }
 
-/// Where the first word of `text` ends. `None` if a quote is not closed.
+/// Returns the end offset of the first token in `text`, or `None` if a quote is unterminated.
 fn end_of_word(text: &str, quoted: bool) -> Option<usize> {
     let mut escaped = false;
     for (at, character) in text.char_indices() {
@@ -271,7 +273,7 @@ impl Words {
         self.words.next().ok_or(DataRule::Shape(self.record))
     }
 
-    /// The next word, which must not be a quoted string.
+    /// Returns the next token, or an error if it is quoted.
     fn bare(&mut self) -> Result<String, DataRule> {
         let word = self.next()?;
         if word.quoted { Err(DataRule::Shape(self.record)) } else { Ok(word.text) }
@@ -290,19 +292,19 @@ impl Words {
         self.next()?.into_bytes()
     }
 
-    /// Reads all remaining words as hexadecimal digits.
+    /// Decodes all remaining tokens as hexadecimal.
     fn digits(&mut self) -> Result<Vec<u8>, DataRule> {
         let digits: String = self.words.by_ref().map(|word| word.text).collect();
         let data = hex::decode(digits).ok().filter(|data| !data.is_empty());
         data.ok_or(DataRule::Shape(self.record))
     }
 
-    /// Reads all remaining words as `name`, `name=value` or `name="value"`.
+    /// Parses all remaining tokens as `name`, `name=value` or `name="value"`.
     fn parameters(&mut self) -> Result<Vec<(String, String)>, DataRule> {
         let mut found: Vec<(String, String)> = Vec::new();
         while let Some(word) = self.words.next() {
             let (name, value) = word.text.split_once('=').unwrap_or((&word.text, ""));
-            let number = parameter(name).filter(|_| !word.quoted);
+            let number = if word.quoted { None } else { parameter(name) };
             let name = number.map(parameter_name).ok_or(DataRule::Shape(self.record))?;
             let quoted = word.text.ends_with('=').then(|| self.words.next()).flatten();
             let value = match quoted {
@@ -311,12 +313,13 @@ impl Words {
             };
             found.push((name, value));
         }
+
         found.sort_by_key(|(name, _)| parameter(name));
         Ok(found)
     }
 }
 
-/// The names of the first parameters by their numbers (RFC 9460, section 14.3.2).
+/// Names of the well-known SVCB parameters, indexed by key number (RFC 9460, section 14.3.2).
 const PARAMETERS: [&str; 9] = [
     "mandatory",
     "alpn",
@@ -335,7 +338,7 @@ fn parameter(name: &str) -> Option<u16> {
     known.and_then(|at| u16::try_from(at).ok()).or_else(number)
 }
 
-/// The name of the parameter with this number.
+/// Returns the name of the SVCB parameter with the given key number.
 pub fn parameter_name(number: u16) -> String {
     let known = PARAMETERS.get(usize::from(number));
     known.map_or_else(|| format!("key{number}"), |name| (*name).to_owned())

@@ -1,15 +1,15 @@
-//! Domain names, record data and response codes, as people write them.
+//! Text representations of domain names, record data and response codes.
 //!
-//! A check compares a monitor's expectations with the answer of a name server. Both use these
-//! types, so `10 Mail.Example.COM` in a monitor equals `10 mail.example.com.` in an answer:
+//! A monitor's expectations and a name server's response are both converted to these types before
+//! they are compared, so `10 Mail.Example.COM` equals `10 mail.example.com.`. The canonical forms
+//! are:
 //!
-//! - Names are lower case and absolute, and end with a dot. A name without its last dot is absolute
-//!   too.
-//! - Addresses have their shortest form (RFC 5952).
-//! - Texts are in double quotes, with the escapes of RFC 1035.
+//! - Names are lowercase and end with a dot. A name without a trailing dot is also absolute.
+//! - Addresses use their shortest form (RFC 5952).
+//! - Text is double-quoted, with RFC 1035 escapes.
 //!
-//! To add a record type, add a variant to `monitor::RecordType` and to [`RecordData`], and its arms
-//! in `data.rs`. The agent reads it from a message in `probe/dns/answer.rs`.
+//! To add a record type, add a variant to `monitor::RecordType` and to [`RecordData`], and handle
+//! it in `data.rs`. The agent decodes records in `probe/dns/answer.rs`.
 
 mod data;
 mod name;

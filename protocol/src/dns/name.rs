@@ -1,20 +1,20 @@
-//! A domain name.
+//! Domain name parsing and formatting.
 
 use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
-/// Bytes of one label (RFC 1035, section 2.3.4).
+/// Maximum length of a label (RFC 1035, section 2.3.4).
 const LABEL_BYTES: usize = 63;
-/// Bytes of a name in a message: each label with its length, and a 0 for the root.
+/// Maximum length of a name in wire format, including each label's length prefix and the root's
+/// zero byte.
 const NAME_BYTES: usize = 255;
 
-/// An absolute name in lower case. Its text ends with a dot.
+/// A fully qualified, lower-case domain name. It is displayed with a trailing dot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DomainName(Vec<Box<[u8]>>);
 
-/// Why a text is not a domain name. The text continues a sentence that begins with the field's
-/// name.
+/// An error parsing a domain name. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NameRule {
     #[error("must be a domain name: it has an empty label")]
@@ -32,7 +32,7 @@ pub enum NameRule {
 }
 
 impl DomainName {
-    /// Makes a name of the labels of a message.
+    /// Creates a name from the labels in a DNS message.
     pub fn from_labels<'a>(labels: impl IntoIterator<Item = &'a [u8]>) -> Result<Self, NameRule> {
         let mut name = Self::default();
         for label in labels {
@@ -41,8 +41,8 @@ impl DomainName {
         Ok(name)
     }
 
-    /// The name whose PTR record has the host name of `address` (RFC 1035, section 3.5, and RFC
-    /// 3596, section 2.5).
+    /// Returns the name to query for a reverse (PTR) lookup of `address` (RFC 1035, section 3.5,
+    /// and RFC 3596, section 2.5).
     pub fn reverse(address: IpAddr) -> Self {
         let labels: Vec<String> = match address {
             IpAddr::V4(v4) => v4.octets().iter().rev().map(ToString::to_string).collect(),
@@ -56,7 +56,7 @@ impl DomainName {
         Self(labels.map(|label| label.as_bytes().into()).collect())
     }
 
-    /// Its labels, without the empty one of the root.
+    /// Returns the labels, excluding the empty root label.
     pub fn labels(&self) -> impl Iterator<Item = &[u8]> {
         self.0.iter().map(AsRef::as_ref)
     }
@@ -68,6 +68,7 @@ impl DomainName {
         if label.len() > LABEL_BYTES {
             return Err(NameRule::LongLabel);
         }
+
         let bytes: usize = self.0.iter().map(|label| label.len() + 1).sum();
         if bytes + label.len() + 2 > NAME_BYTES {
             return Err(NameRule::LongName);
@@ -89,6 +90,7 @@ impl FromStr for DomainName {
         } else {
             idna::domain_to_ascii(text).map_err(|_| NameRule::Idna)?
         };
+
         let mut name = Self::default();
         let mut label = Vec::new();
         let mut bytes = ascii.bytes();
@@ -102,6 +104,7 @@ impl FromStr for DomainName {
                 _ => return Err(NameRule::Character(char::from(byte))),
             }
         }
+
         if !ended {
             name.push(label)?;
         }
@@ -124,13 +127,14 @@ impl fmt::Display for DomainName {
     }
 }
 
-/// Whether a name shows this byte without an escape: letters, digits, and characters of service
-/// names, wildcards and classless reverse zones.
+/// Returns `true` if `byte` can appear unescaped in a name. Besides letters and digits, this covers
+/// the characters used in service names, wildcards and classless reverse zones.
 fn is_plain(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-_*/+=".contains(&byte)
 }
 
-/// Reads what follows a backslash: three digits, or any other character.
+/// Decodes the escape sequence after a backslash: either three decimal digits or one non-digit
+/// character.
 pub(super) fn unescape(bytes: &mut impl Iterator<Item = u8>) -> Result<u8, NameRule> {
     let first = bytes.next().ok_or(NameRule::Escape)?;
     if !first.is_ascii_digit() {
@@ -144,7 +148,7 @@ pub(super) fn unescape(bytes: &mut impl Iterator<Item = u8>) -> Result<u8, NameR
     u8::try_from(code).map_err(|_| NameRule::Escape)
 }
 
-/// Writes `byte`, with a backslash unless it is `plain`.
+/// Writes `byte`, escaping it with a backslash unless `verbatim` is set.
 pub(super) fn write_escaped(f: &mut fmt::Formatter<'_>, byte: u8, plain: bool) -> fmt::Result {
     match byte {
         _ if plain => write!(f, "{}", char::from(byte)),

@@ -1,8 +1,9 @@
-//! Response codes, with the names of IANA ("DNS RCODEs").
+//! DNS response codes, named as in the IANA "DNS RCODEs" registry.
 
 use std::borrow::Cow;
 
-/// Codes in a name server's answer. TSIG and TKEY have theirs in a record of their own.
+/// Response codes and their names. TSIG and TKEY errors are omitted, because they are carried in
+/// separate records.
 const RCODES: [(u16, &str); 14] = [
     (0, "NOERROR"),
     (1, "FORMERR"),
@@ -20,7 +21,7 @@ const RCODES: [(u16, &str); 14] = [
     (23, "BADCOOKIE"),
 ];
 
-/// The name of `code`, or `RCODE` and its number.
+/// Returns the name of `code`, or `RCODE<number>` if it is unknown.
 pub fn rcode_name(code: u16) -> Cow<'static, str> {
     match RCODES.iter().find(|(known, _)| *known == code) {
         Some((_, name)) => Cow::Borrowed(name),
@@ -28,7 +29,7 @@ pub fn rcode_name(code: u16) -> Cow<'static, str> {
     }
 }
 
-/// Whether `name` is the name of a code. Names are upper case.
+/// Returns `true` if `name` is a known response code. Only upper-case names match.
 pub fn is_rcode(name: &str) -> bool {
     RCODES.iter().any(|(_, known)| *known == name)
 }

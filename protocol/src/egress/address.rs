@@ -1,17 +1,16 @@
-//! Classifies addresses: public, special-purpose or metadata service, also for IPv4 addresses
-//! inside IPv6 addresses.
+//! Classifies IP addresses as public, special-purpose or cloud metadata, including IPv4 addresses
+//! embedded in IPv6 addresses.
 //!
-//! The ranges come from IANA's special-purpose registries (RFC 6890 and successors) and the
-//! documentation of clouds. The standard library's `is_private` and similar functions do not
-//! suffice: they depend on the compiler's version, and miss dangerous addresses that are not
-//! reserved.
+//! The ranges come from IANA's special-purpose registries (RFC 6890 and successors) and cloud
+//! providers' documentation. Standard library functions such as `is_private` are not enough,
+//! because they vary between compiler versions and miss dangerous addresses that are not reserved.
 
 use super::cidr::Cidr;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// IPv4 ranges that are not global unicast.
 const SPECIAL_V4: [Cidr; 15] = [
-    Cidr::v4(0, 0, 0, 0, 8),       // this network
+    Cidr::v4(0, 0, 0, 0, 8),       // "this network" block
     Cidr::v4(10, 0, 0, 0, 8),      // private
     Cidr::v4(100, 64, 0, 0, 10),   // carrier-grade NAT
     Cidr::v4(127, 0, 0, 0, 8),     // loopback
@@ -28,12 +27,13 @@ const SPECIAL_V4: [Cidr; 15] = [
     Cidr::v4(240, 0, 0, 0, 4),     // reserved, broadcast
 ];
 
-/// The range of IPv6 global unicast.
+/// The IPv6 global unicast range.
 const GLOBAL_V6: Cidr = Cidr::v6([0x2000, 0, 0, 0, 0, 0, 0, 0], 3);
 
-/// Ranges within [`GLOBAL_V6`] that are not public destinations. Everything outside of it is
-/// special anyway: loopback, link-local, site-local, unique local, multicast, discard, segment
-/// routing.
+/// Non-public ranges within [`GLOBAL_V6`].
+///
+/// Loopback, link-local, site-local, unique local, multicast, discard and segment routing addresses
+/// need no entry, because they are outside global unicast.
 const SPECIAL_V6: [Cidr; 4] = [
     Cidr::v6([0x2001, 0, 0, 0, 0, 0, 0, 0], 23), // protocol assignments, Teredo, ORCHID
     Cidr::v6([0x2001, 0xdb8, 0, 0, 0, 0, 0, 0], 32), // documentation
@@ -41,9 +41,9 @@ const SPECIAL_V6: [Cidr; 4] = [
     Cidr::v6([0x3fff, 0, 0, 0, 0, 0, 0, 0], 20), // documentation
 ];
 
-/// Services that give an instance its credentials or configuration.
+/// Addresses of cloud metadata services, which serve instance credentials or configuration.
 const METADATA: [IpAddr; 11] = [
-    v4(169, 254, 169, 254),                      // most clouds
+    v4(169, 254, 169, 254),                      // most cloud providers
     v4(169, 254, 170, 2),                        // AWS ECS task credentials
     v4(169, 254, 170, 23),                       // AWS EKS pod identity
     v4(169, 254, 0, 23),                         // Tencent
@@ -73,7 +73,7 @@ const fn v6(segments: [u16; 8]) -> IpAddr {
     IpAddr::V6(Ipv6Addr::new(a, b, c, d, e, f, g, h))
 }
 
-/// Whether `address`, or an IPv4 address inside it, is a metadata service.
+/// Returns `true` if `address`, or an IPv4 address embedded in it, belongs to a metadata service.
 pub(super) fn is_metadata(address: IpAddr) -> bool {
     let listed = |one: IpAddr| METADATA.contains(&one);
     match address {
@@ -84,20 +84,21 @@ pub(super) fn is_metadata(address: IpAddr) -> bool {
     }
 }
 
-/// Whether `name` (lower case) belongs to a metadata service.
+/// Returns `true` if `name`, which must be lower case, belongs to a metadata service.
 pub(super) fn is_metadata_name(name: &str) -> bool {
     let name = name.strip_suffix('.').unwrap_or(name);
     METADATA_NAMES.contains(&name)
 }
 
-/// Whether `address` is a public destination. An IPv4 address inside it must be public too.
+/// Returns `true` if `address` and any IPv4 addresses embedded in it are public.
 pub(super) fn is_public(address: IpAddr) -> bool {
     let outer = match address {
         IpAddr::V4(one) => return is_public_v4(one),
         IpAddr::V6(outer) => outer,
     };
-    // Two forms lead to the IPv4 internet itself: mapped addresses, and those of a translator
-    // (DNS64).
+
+    // IPv4-mapped and NAT64 (DNS64) addresses are routed to the IPv4 internet, so they can be
+    // public too.
     let leads_to_v4 = outer.to_ipv4_mapped().is_some() || NAT64.contains(address);
     let ordinary = GLOBAL_V6.contains(address) && !SPECIAL_V6.iter().any(|n| n.contains(address));
     (leads_to_v4 || ordinary) && wrapped(outer).all(is_public_v4)
@@ -113,7 +114,7 @@ const SIX_TO_FOUR: Cidr = Cidr::v6([0x2002, 0, 0, 0, 0, 0, 0, 0], 16);
 const TEREDO: Cidr = Cidr::v6([0x2001, 0, 0, 0, 0, 0, 0, 0], 32);
 const COMPATIBLE: Cidr = Cidr::v6([0; 8], 96);
 
-/// The IPv4 addresses that a packet to `outer` may reach.
+/// Returns the embedded IPv4 addresses that a packet sent to `outer` may reach.
 fn wrapped(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
     let bits = outer.to_bits();
     let at = |shift: u32| Ipv4Addr::from_bits(low32(bits >> shift));
@@ -121,13 +122,15 @@ fn wrapped(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
     let isatap = matches!((bits >> 32) as u32, 0x0000_5efe | 0x0200_5efe);
     let low = outer.to_ipv4_mapped().is_some() || within(COMPATIBLE) || within(NAT64) || isatap;
     let local = within(NAT64_LOCAL);
-    // RFC 6052 splits the IPv4 address around a zero octet. Where depends on the operator's prefix
-    // length, so all places are checked.
+
+    // RFC 6052 splits the IPv4 address around a zero octet. The position depends on the operator's
+    // prefix length, so check every possible position.
     let split = |high: u32, high_bits: u32, rest: u32| {
         let head = low32(bits >> high) & low32((1u128 << high_bits) - 1);
         let tail = low32(bits >> rest) & low32((1u128 << (32 - high_bits)) - 1);
         Ipv4Addr::from_bits((head << (32 - high_bits)) | tail)
     };
+
     [
         (low || local).then(|| at(0)),
         local.then(|| split(64, 16, 40)),
@@ -141,7 +144,7 @@ fn wrapped(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
     .flatten()
 }
 
-/// The lowest 32 bits.
+/// Returns the lowest 32 bits.
 const fn low32(bits: u128) -> u32 {
     (bits & 0xffff_ffff) as u32
 }

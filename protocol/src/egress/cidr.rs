@@ -1,20 +1,20 @@
-//! A network in CIDR form: `10.0.0.0/8`, `fd00::/8`, or one address.
+//! IP networks in CIDR notation, such as `10.0.0.0/8`, `fd00::/8` or a single address.
 //!
-//! As in most tools, address bits after the prefix are ignored: `10.1.2.3/8` is `10.0.0.0/8`.
+//! As in most tools, host bits are ignored, so `10.1.2.3/8` is equivalent to `10.0.0.0/8`.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
-/// A network. Parsing clears the bits after the prefix.
+/// An IP network. Host bits are cleared when parsing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Cidr {
     address: IpAddr,
     prefix: u8,
 }
 
-/// Why a text is not a network.
+/// An error parsing CIDR notation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CidrError {
     #[error("must be a network or an address, such as 10.0.0.0/8, fd00::/8 or 192.0.2.7")]
@@ -33,17 +33,17 @@ impl Cidr {
         Self { address: IpAddr::V6(Ipv6Addr::new(a, b, c, d, e, f, g, h)), prefix }
     }
 
-    /// The lowest address of the network.
+    /// Returns the lowest address in the network.
     pub fn address(self) -> IpAddr {
         self.address
     }
 
-    /// The number of leading bits that all addresses of the network share.
+    /// Returns the prefix length in bits.
     pub fn prefix(self) -> u8 {
         self.prefix
     }
 
-    /// Whether `address` is in the network. An IPv4-mapped address counts as its IPv4 address.
+    /// Returns `true` if the network contains `address`. IPv4-mapped addresses are treated as IPv4.
     pub fn contains(self, address: IpAddr) -> bool {
         match (self.address, address.to_canonical()) {
             (IpAddr::V4(net), IpAddr::V4(one)) => {
@@ -62,7 +62,7 @@ impl Cidr {
         }
     }
 
-    /// The network with `prefix` bits that contains `address`.
+    /// Returns the network with the given prefix length that contains `address`.
     fn around(address: IpAddr, prefix: u8) -> Self {
         let address = match address {
             IpAddr::V4(one) => {
@@ -87,6 +87,7 @@ impl FromStr for Cidr {
             None => (text.trim(), None),
         };
         let address: IpAddr = address.parse().map_err(|_| CidrError::Shape)?;
+
         let bits = if address.is_ipv4() { 32 } else { 128 };
         let prefix = match prefix {
             None => bits,
@@ -99,12 +100,13 @@ impl FromStr for Cidr {
             }
             Some(_) => return Err(CidrError::Shape),
         };
+
         Ok(Self::around(address, prefix).canonical())
     }
 }
 
 impl Cidr {
-    /// `::ffff:10.0.0.0/104` is the same as `10.0.0.0/8`.
+    /// Converts an IPv4-mapped network to IPv4, so that `::ffff:10.0.0.0/104` becomes `10.0.0.0/8`.
     fn canonical(self) -> Self {
         match (self.address.to_canonical(), self.prefix.checked_sub(96)) {
             (address @ IpAddr::V4(_), Some(prefix)) if self.address.is_ipv6() => {

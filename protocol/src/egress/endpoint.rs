@@ -1,23 +1,23 @@
-//! Reads a target that is not a URL: `host`, `host:port`, `[address]:port`.
+//! Parses non-URL targets: `host`, `host:port` and `[address]:port`.
 //!
-//! The text becomes a URL for [`parse_url`], so a host means the same here as in a URL. Numbers in
-//! any base, full-width digits and international names get their canonical form, and the same rules
-//! apply.
+//! The host is wrapped in a URL and passed to [`parse_url`], so it is interpreted and validated
+//! exactly like a URL host. Numbers in any base, full-width digits and internationalised names are
+//! canonicalised.
 
 use super::url_rule::{UrlRule, parse_url};
 use url::{Host, Url};
 
-/// A host and a port, after the checks of its text.
+/// A syntactically valid host and optional port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Endpoint {
-    /// An `http` URL that only serves to hold the host, for
-    /// [`super::EgressPolicy::judge_url_host`].
+    /// The host, wrapped in an `http` URL so that it can be passed to
+    /// [`super::EgressPolicy::check_url_host`].
     pub url: Url,
-    /// `None` if the text has no port.
+    /// The port, if one was specified.
     pub port: Option<u16>,
 }
 
-/// Why a text is not an endpoint. The text continues a sentence that begins with the field's name.
+/// An error parsing an endpoint. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum EndpointRule {
     #[error(
@@ -28,24 +28,26 @@ pub enum EndpointRule {
     Url(#[from] UrlRule),
 }
 
-/// Reads `host` or `host:port`. An IPv6 address without a port needs no brackets.
+/// Parses `host` or `host:port`. Brackets are optional for an IPv6 address without a port.
 pub fn parse_endpoint(text: &str) -> Result<Endpoint, EndpointRule> {
     if text.contains(['/', '?', '#', '\\', '@']) {
         return Err(EndpointRule::NotEndpoint);
     }
+
     let bare_v6 = !text.starts_with('[') && text.matches(':').count() > 1;
     let (host, port) = match text.rsplit_once(':') {
         _ if bare_v6 => (format!("[{text}]"), None),
         Some((host, port)) if !text.ends_with(']') => (host.to_owned(), Some(port)),
         _ => (text.to_owned(), None),
     };
+
     let port = port.map(read_port).transpose()?;
     let url = parse_url(&format!("http://{host}/"))?;
     Ok(Endpoint { url, port })
 }
 
-/// Whether a certificate can be valid for `host`, which TLS needs. It must be an address, or a name
-/// of letters, digits, underscores and inner hyphens.
+/// Returns `true` if a TLS certificate can be valid for `host`. It must be an IP address, or a name
+/// consisting of letters, digits, underscores and interior hyphens.
 pub fn is_tls_host(host: &Host<&str>) -> bool {
     let Host::Domain(name) = host else { return true };
     let name = name.strip_suffix('.').unwrap_or(name);

@@ -1,20 +1,20 @@
-//! Where connections may go. Checks, webhooks, mail and sign-in providers follow the same rules.
+//! Restrictions on outbound connections, shared by checks, webhooks, email and SSO providers.
 //!
-//! Every destination passes three steps:
+//! Every destination is validated in three steps:
 //!
-//! 1. [`parse_url`] parses the text once, by WHATWG rules, and refuses what parsers interpret in
-//!    different ways. Only the [`url::Url`] that it returns is used afterwards.
-//! 2. [`EgressPolicy::judge_url_host`] checks the host without the network. It judges an address at
-//!    once, and returns a name to resolve.
-//! 3. [`EgressPolicy::judge`] checks *every* address of the name before the connection, and the
-//!    address of the peer after it.
+//! 1. [`parse_url`] parses the string once, using the WHATWG rules, and rejects input that parsers
+//!    disagree on. Only the returned [`url::Url`] is used afterwards.
+//! 2. [`EgressPolicy::check_url_host`] checks the host without network access. An IP address is
+//!    checked immediately, and a domain name is returned for the caller to resolve.
+//! 3. [`EgressPolicy::check_address`] checks *every* resolved address before connecting, and the
+//!    peer address after connecting.
 //!
-//! The rules look at addresses, not at names: `localhost.` and `internal` are refused for the
-//! addresses that they resolve to. Only the names of metadata services are refused as names,
-//! because they resolve only inside a cloud.
+//! The rules apply to IP addresses rather than names, so `localhost.` and `internal` are rejected
+//! based on what they resolve to. Only metadata services are also rejected by name, because their
+//! names resolve only inside a cloud.
 //!
-//! To deny another range, add a row to the tables in `address.rs`. To allow one on a host, list it
-//! in `[egress] allow` of that host's configuration.
+//! To deny another range, add it to the tables in `address.rs`. To allow a range on one host, list
+//! it under `[egress] allow` in that host's configuration.
 
 mod address;
 mod cidr;

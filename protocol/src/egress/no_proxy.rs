@@ -1,9 +1,10 @@
-//! Lists of hosts that are reached without a proxy, as in `NO_PROXY`.
+//! Proxy bypass lists in the style of `NO_PROXY`.
 
 use super::Cidr;
 use std::net::IpAddr;
 
-/// Whether `entries` list the host, a domain above it, or one of its addresses. `*` lists all.
+/// Returns `true` if any entry matches the host, one of its parent domains or one of its IP
+/// addresses. `*` matches every host.
 pub fn lists(entries: &[String], host: &str, addresses: &[IpAddr]) -> bool {
     let literal: Option<IpAddr> = host.trim_matches(['[', ']']).parse().ok();
     let host = format!(".{}", host.trim_end_matches('.').to_ascii_lowercase());
@@ -13,7 +14,7 @@ pub fn lists(entries: &[String], host: &str, addresses: &[IpAddr]) -> bool {
     })
 }
 
-/// Whether this is a domain, an address or a network.
+/// Returns `true` if `entry` is a valid domain, IP address or network.
 pub fn is_entry(entry: &str) -> bool {
     let name = domain(entry);
     let is_name =
@@ -21,7 +22,7 @@ pub fn is_entry(entry: &str) -> bool {
     is_name || entry.parse::<Cidr>().is_ok()
 }
 
-/// `example.com` for `*.Example.com`.
+/// Normalises a domain entry, for example from `*.Example.com` to `example.com`.
 fn domain(entry: &str) -> String {
     entry.trim().trim_start_matches('*').trim_matches('.').to_ascii_lowercase()
 }

@@ -1,4 +1,4 @@
-//! The policy of a host: where its connections may go.
+//! The per-host policy that determines which destinations may be connected to.
 
 use super::address;
 use super::cidr::Cidr;
@@ -6,15 +6,16 @@ use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use url::{Host, Url};
 
-/// What a host allows besides the public internet: `[egress]` of every program.
+/// The destinations allowed in addition to the public internet. This is the `[egress]` section of
+/// each binary's configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct EgressPolicy {
-    /// Networks besides the public ones, e.g. `["10.0.0.0/8", "::1"]`.
+    /// Non-public networks to allow, e.g. `["10.0.0.0/8", "::1"]`.
     pub allow: Vec<Cidr>,
 }
 
-/// Why a destination is refused.
+/// The reason a destination was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddressRule {
     #[error("{0} is a cloud metadata address, which is never reached")]
@@ -25,23 +26,25 @@ pub enum AddressRule {
     NotPublic(IpAddr),
 }
 
-/// The host of a URL, checked without the network.
+/// A URL host that has passed the checks that need no DNS lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Destination {
-    /// Allowed addresses of a literal or of `localhost`.
+    /// The allowed addresses of an IP literal or `localhost`.
     Addresses(Vec<IpAddr>),
-    /// A name to resolve. Each of its addresses must be checked.
+    /// A domain name. The caller must resolve it and check every resulting address.
     Name(String),
 }
 
 impl EgressPolicy {
-    /// The policy for servers that the operator has named. Metadata addresses stay refused.
+    /// Returns a policy that allows everything except metadata addresses, for servers configured by
+    /// the operator.
     pub fn everywhere() -> Self {
         Self { allow: ["0.0.0.0/0", "::/0"].iter().filter_map(|all| all.parse().ok()).collect() }
     }
 
-    /// Checks one address. Public addresses are allowed, others only if `allow` lists them, and
-    /// metadata addresses never.
+    /// Checks whether connecting to `address` is allowed.
+    ///
+    /// Metadata addresses are always rejected. Other addresses must be public or listed in `allow`.
     pub fn judge(&self, address: IpAddr) -> Result<(), AddressRule> {
         if address::is_metadata(address) {
             return Err(AddressRule::Metadata(address));
@@ -52,15 +55,18 @@ impl EgressPolicy {
         Err(AddressRule::NotPublic(address))
     }
 
-    /// Checks all addresses of a name. One that is not allowed refuses them all. A name with public
-    /// and internal addresses is an attack or a mistake, and the order of answers must not decide.
+    /// Checks every address that a name resolved to, and fails if any is not allowed.
+    ///
+    /// A mix of public and internal addresses indicates an attack or a misconfiguration, and the
+    /// result must not depend on the order of the DNS records.
     pub fn judge_all(&self, addresses: &[IpAddr]) -> Result<(), AddressRule> {
         addresses.iter().try_for_each(|address| self.judge(*address))
     }
 
-    /// Checks the host of a URL that [`super::parse_url`] returned. `localhost` and names under it
-    /// mean loopback (RFC 6761) and are never looked up. Those of its two addresses that are
-    /// allowed are kept.
+    /// Checks the host of a URL returned by [`super::parse_url`].
+    ///
+    /// `localhost` and its subdomains are never looked up (RFC 6761). They map to whichever of the
+    /// two loopback addresses the policy allows.
     pub fn judge_url_host(&self, url: &Url) -> Result<Destination, AddressRule> {
         let literal =
             |address: IpAddr| self.judge(address).map(|()| Destination::Addresses(vec![address]));

@@ -1,4 +1,4 @@
-//! The URLs of one deployment: an origin, and perhaps a path.
+//! URL prefixes, which identify a deployment by an origin and an optional path.
 
 use super::parse_url;
 use crate::limits::TARGET_BYTES;
@@ -6,7 +6,7 @@ use std::fmt;
 use std::str::FromStr;
 use url::{Origin, Url};
 
-/// A URL and all URLs below its path.
+/// Matches a URL and everything under its path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UrlPrefix {
     origin: Origin,
@@ -37,13 +37,15 @@ impl fmt::Display for UrlPrefix {
 }
 
 impl UrlPrefix {
-    /// The path without a slash at its end. It may be empty.
+    /// Returns the path without a trailing slash. It may be empty.
     pub fn path(&self) -> &str {
         &self.path
     }
 
-    /// Whether a redirect stays within the prefix. A request to another origin, such as a flow's
-    /// sign-in, may also stay where it is.
+    /// Returns `true` if the redirect target is within the prefix.
+    ///
+    /// A request to a different origin, such as a flow's sign-in step, may also redirect within
+    /// that origin.
     pub fn allows_redirect(&self, from: &Url, to: &Url) -> bool {
         if to.origin() != self.origin {
             return to.origin() == from.origin();

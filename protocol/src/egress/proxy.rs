@@ -1,7 +1,7 @@
-//! Reads the URL of a proxy.
+//! Parses proxy URLs.
 //!
-//! It may hold a user and a password, which a target's URL may not. They are removed first. The
-//! rest is an endpoint, to which the same rules apply.
+//! Unlike a target URL, a proxy URL may contain a user name and password. These are stripped first,
+//! and the rest is validated like any other endpoint.
 
 use super::endpoint::{EndpointRule, parse_endpoint};
 use crate::limits::PROXY_CREDENTIAL_BYTES;
@@ -10,22 +10,23 @@ use url::Url;
 /// The protocol of a proxy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProxyScheme {
-    /// RFC 9110, unencrypted.
+    /// An unencrypted HTTP proxy (RFC 9110).
     Http,
-    /// The same over TLS.
+    /// An HTTP proxy reached over TLS.
     Https,
-    /// RFC 1928.
+    /// A SOCKS5 proxy (RFC 1928).
     Socks5,
 }
 
-/// The parts of a proxy's URL.
+/// A parsed proxy URL.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Proxy {
     pub scheme: ProxyScheme,
-    /// Holds the host, for [`super::EgressPolicy::judge_url_host`].
+    /// The host, wrapped in a URL so that it can be passed to
+    /// [`super::EgressPolicy::check_url_host`].
     pub url: Url,
     pub port: u16,
-    /// User and password, with percent signs decoded.
+    /// The percent-decoded user name and password.
     pub credentials: Option<(String, String)>,
 }
 
@@ -36,7 +37,7 @@ impl std::fmt::Debug for Proxy {
     }
 }
 
-/// Why a text is not a proxy. The text continues a sentence that begins with the field's name.
+/// An error parsing a proxy URL. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ProxyRule {
     #[error(
@@ -51,7 +52,7 @@ pub enum ProxyRule {
     Endpoint(#[from] EndpointRule),
 }
 
-/// Reads `scheme://[user:password@]host:port`.
+/// Parses `scheme://[user:password@]host:port`.
 pub fn parse_proxy(text: &str) -> Result<Proxy, ProxyRule> {
     let (scheme, rest) = text.split_once("://").ok_or(ProxyRule::NotProxy)?;
     let scheme = match scheme.to_ascii_lowercase().as_str() {
@@ -60,11 +61,13 @@ pub fn parse_proxy(text: &str) -> Result<Proxy, ProxyRule> {
         "socks5" => ProxyScheme::Socks5,
         _ => return Err(ProxyRule::NotProxy),
     };
+
     let rest = rest.strip_suffix('/').unwrap_or(rest);
     let (credentials, endpoint) = match rest.rsplit_once('@') {
         Some((credentials, endpoint)) => (Some(read_credentials(credentials)?), endpoint),
         None => (None, rest),
     };
+
     let endpoint = parse_endpoint(endpoint)?;
     let port = endpoint.port.ok_or(ProxyRule::NotProxy)?;
     Ok(Proxy { scheme, url: endpoint.url, port, credentials })
@@ -81,11 +84,13 @@ fn read_credentials(text: &str) -> Result<(String, String), ProxyRule> {
             Err(ProxyRule::Credentials)
         }
     };
+
     let (user, password) = (lawful(user)?, lawful(password)?);
     if user.contains(':') { Err(ProxyRule::Credentials) } else { Ok((user, password)) }
 }
 
-/// Decodes the user or password of a URL. `None` if an escape is incomplete or is not UTF-8.
+/// Percent-decodes a URL's user name or password. Returns `None` if an escape is incomplete or the
+/// result is not UTF-8.
 pub fn percent_decode(text: &str) -> Option<String> {
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     let decoded = percent_encoding::percent_decode_str(text).decode_utf8().ok()?;
@@ -140,7 +145,7 @@ mod tests {
         ] {
             assert!(parse_proxy(text).is_err(), "{text:?}");
         }
-        // The last sign separates: the first belongs to the password.
+        // The last `@` is the separator, so the first is part of the password.
         let odd = parse_proxy("http://u:p@h:1@i:2").expect("a proxy");
         assert_eq!((odd.url.host_str(), odd.port), (Some("i"), 2));
     }

@@ -1,12 +1,13 @@
-//! Reads a target's URL, once.
+//! Strict parsing of target URLs.
 //!
-//! The WHATWG parser repairs a URL: it drops tabs and newlines, reads `\` as `/`, and adds missing
-//! slashes. Other parsers do not, and attackers have used such differences to evade checks. So
-//! [`parse_url`] refuses text that would be repaired, and only its result is used.
+//! The WHATWG parser repairs malformed URLs: it drops tabs and newlines, treats `\` as `/`, and
+//! adds missing slashes. Other parsers do not, and attackers have exploited such differences to
+//! evade checks. [`parse_url`] therefore rejects input that would be repaired, and callers use its
+//! result rather than parsing the string again.
 
 use url::{Host, Url};
 
-/// Why a target URL is refused. The text continues a sentence that begins with the field's name.
+/// An error parsing a target URL. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum UrlRule {
     #[error("must be an absolute http or https URL, such as https://example.com/health")]
@@ -29,14 +30,16 @@ pub enum UrlRule {
     Backslash,
 }
 
-/// Parses a target by WHATWG rules, and refuses text that they would repair. Numbers in any base,
-/// full-width digits and international names become the canonical host. A fragment stays in the
-/// URL, but is never sent.
+/// Parses a target URL using the WHATWG rules, but rejects malformed input instead of repairing it.
+///
+/// Hosts written with numbers in any base, full-width digits or international characters are
+/// canonicalised. A fragment is kept in the URL, but is never sent.
 pub fn parse_url(text: &str) -> Result<Url, UrlRule> {
     if text.chars().any(|c| c.is_control() || c.is_whitespace()) || text.contains("%00") {
         return Err(UrlRule::ControlCharacter);
     }
     judge_authority(authority(text)?)?;
+
     let url = Url::parse(text).map_err(|error| rule_for(error, text))?;
     if !matches!(url.scheme(), "http" | "https") {
         return Err(UrlRule::Scheme);
@@ -47,6 +50,7 @@ pub fn parse_url(text: &str) -> Result<Url, UrlRule> {
     if url.port() == Some(0) {
         return Err(UrlRule::Port);
     }
+
     match url.host() {
         None => Err(UrlRule::Host),
         Some(Host::Domain(name)) if !is_host_name(name) => Err(UrlRule::HostName),
@@ -54,7 +58,7 @@ pub fn parse_url(text: &str) -> Result<Url, UrlRule> {
     }
 }
 
-/// The text between `scheme://` and the path.
+/// Returns the part of the URL between `scheme://` and the path.
 fn authority(text: &str) -> Result<&str, UrlRule> {
     let (scheme, rest) = text.split_once(':').ok_or(UrlRule::NotUrl)?;
     let named = |word: &str| scheme.eq_ignore_ascii_case(word);
@@ -63,6 +67,7 @@ fn authority(text: &str) -> Result<&str, UrlRule> {
             && scheme.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-.".contains(&b));
         return Err(if scheme_like { UrlRule::Scheme } else { UrlRule::NotUrl });
     }
+
     let before_query = rest.split(['?', '#']).next().unwrap_or(rest);
     if before_query.contains('\\') {
         return Err(UrlRule::Backslash);
@@ -94,7 +99,7 @@ fn rule_for(error: url::ParseError, text: &str) -> UrlRule {
     }
 }
 
-/// Whether DNS can hold the name (RFC 1035). It may end with a dot.
+/// Returns `true` if `name` is within the DNS length limits (RFC 1035). A trailing dot is allowed.
 fn is_host_name(name: &str) -> bool {
     let name = name.strip_suffix('.').unwrap_or(name);
     name.len() <= 253 && name.split('.').all(|label| (1..=63).contains(&label.len()))

@@ -1,6 +1,6 @@
-//! Why an expression has no value, for people.
+//! User-facing expression evaluation errors.
 
-/// Continues the sentence `… has no value: `.
+/// An evaluation error. The message is displayed after the prefix `… has no value: `.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Error {
     #[error("{0} is not there")]
@@ -42,8 +42,8 @@ pub(super) enum Error {
 }
 
 impl Error {
-    /// Whether the other side of `&&` or `||` may still decide. It may not once the steps are used
-    /// up.
+    /// Returns `true` if the other operand of `&&` or `||` may still determine the result despite
+    /// this error. Only an exhausted step budget is fatal.
     pub(super) fn may_be_absorbed(&self) -> bool {
         !matches!(self, Self::TooCostly(_))
     }

@@ -1,4 +1,4 @@
-//! Evaluates an expression. Each step is charged to the budget of the check.
+//! The expression evaluator. Every operation is charged to the check's step budget.
 
 use super::error::Error;
 use super::fact::Facts;
@@ -8,14 +8,14 @@ use super::operators;
 use super::value::{List, Map, Text, Value};
 use crate::pattern::Pattern;
 
-/// The value of `root` for `facts`.
+/// Evaluates `root` against the given facts.
 pub(super) fn evaluate<'a>(root: &'a Node, facts: &'a Facts<'_>) -> Result<Value<'a>, Error> {
     Evaluation { facts, scope: Vec::new() }.value(root)
 }
 
 struct Evaluation<'a, 'f> {
     facts: &'a Facts<'f>,
-    /// The variables of the enclosing loops.
+    /// Current values of the enclosing loops' variables.
     scope: Vec<Value<'a>>,
 }
 
@@ -72,7 +72,8 @@ impl<'a> Evaluation<'a, '_> {
         })
     }
 
-    /// The text in which the function `name` searches. The search is charged.
+    /// Evaluates the string operand of `matches` or `extract`, and charges for searching it with
+    /// `pattern`.
     fn searched(
         &mut self,
         of: &'a Node,
@@ -94,8 +95,8 @@ impl<'a> Evaluation<'a, '_> {
         }
     }
 
-    /// Whether one of the two sides is `wanted`. As in CEL, one side may decide even if the other
-    /// has no value.
+    /// Returns `true` if either operand evaluates to `expected`. As in CEL, one operand can
+    /// determine the result even if the other fails to evaluate.
     fn either(&mut self, pair: &'a [Node; 2], wanted: bool) -> Result<bool, Error> {
         let first = self.truth(&pair[0]);
         match first {
@@ -113,6 +114,7 @@ impl<'a> Evaluation<'a, '_> {
             if matches!(key, Value::Null | Value::Double(_) | Value::List(_) | Value::Map(_)) {
                 return Err(Error::Key(key.sort()));
             }
+
             self.facts.charge(made.len())?;
             for (other, _) in &made {
                 if operators::equal(other, &key, self.facts)? {
@@ -124,7 +126,7 @@ impl<'a> Evaluation<'a, '_> {
         Ok(Value::Map(Map::Made(made.into())))
     }
 
-    /// The map that holds `field`.
+    /// Evaluates `object` to a map, and charges for looking up `field` in it.
     fn fields(&mut self, of: &'a Node, field: &str) -> Result<Map<'a>, Error> {
         match self.value(of)? {
             Value::Map(map) => {
@@ -186,6 +188,7 @@ impl<'a> Evaluation<'a, '_> {
                 return Err(Error::NotIterable { path, sort: other.sort() });
             }
         };
+
         let mut gathered = Vec::new();
         let mut count = 0_usize;
         let mut open = None;
@@ -208,6 +211,7 @@ impl<'a> Evaluation<'a, '_> {
                 (Loop::Filter | Loop::ExistsOne, Ok(_)) => {}
             }
         }
+
         match (kind, open) {
             (Loop::All | Loop::Exists, Some(error)) => Err(error),
             (Loop::All, None) => Ok(Value::Bool(true)),
@@ -217,7 +221,8 @@ impl<'a> Evaluation<'a, '_> {
         }
     }
 
-    /// Whether the element at the top of the scope passes the test, and its new value in a `map`.
+    /// Evaluates the loop body for the current element. Returns whether the element satisfies the
+    /// predicate and, for `map`, its transformed value.
     fn element(&mut self, parts: &'a LoopNode) -> Result<(bool, Option<Value<'a>>), Error> {
         self.facts.charge(1)?;
         let passes = parts.test.as_ref().map_or(Ok(true), |test| self.truth(test))?;

@@ -1,7 +1,8 @@
-//! Facts: the names that an expression may use for what a check saw.
+//! *Facts* are the variables through which expressions access a check's result.
 //!
-//! To add a fact, add a variant, a line in [`FACTS`], its value in [`Facts::get`], and a line in
-//! docs/reference/assertions.md. Newer kinds list their facts in [`crate::probes`] instead.
+//! To add a fact, add a variant, an entry in [`FACTS`], a match arm in [`Facts::get`], and a line
+//! in docs/reference/assertions.md. Newer monitor kinds declare their facts in [`crate::probes`]
+//! instead.
 
 use super::error::Error;
 use super::json;
@@ -57,16 +58,16 @@ pub(super) enum Fact {
     TcpReceived,
     Now,
     Values,
-    /// A fact that a kind lists in [`crate::probes`].
+    /// A fact declared by a monitor kind in [`crate::probes`].
     Listed(&'static FactInfo),
 }
 
-/// What is known about a fact's type before any check.
+/// A fact's type, as far as it is known at compile time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sort {
     Bool,
     Other,
-    /// The target decides.
+    /// The type depends on the target's response.
     Any,
 }
 
@@ -85,7 +86,8 @@ const SECURE: &[Kind] = &[
     Kind::Grpc,
 ];
 
-/// Facts that are not listed in [`crate::probes`], with their names and the kinds that have them.
+/// Each built-in fact, with its name and the monitor kinds that provide it. Other facts are
+/// declared in [`crate::probes`].
 const FACTS: [(Fact, &str, &[Kind]); 38] = [
     (Fact::Status, "response.status", HTTP),
     (Fact::Body, "response.body", HTTP),
@@ -127,13 +129,13 @@ const FACTS: [(Fact, &str, &[Kind]); 38] = [
     (Fact::Values, "values", &[Kind::Http, Kind::Flow]),
 ];
 
-/// Every fact with its name.
+/// Returns every fact along with its name.
 fn all() -> impl Iterator<Item = (Fact, &'static str)> {
     let listed = probes::facts().map(|fact| (Fact::Listed(fact), fact.name));
     FACTS.iter().map(|(fact, name, _)| (*fact, *name)).chain(listed)
 }
 
-/// Every name that an expression may use.
+/// Returns the names of all variables available to expressions.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
     all().map(|(_, name)| name)
 }
@@ -147,7 +149,7 @@ impl Fact {
         all().find(|(fact, _)| *fact == self).map_or("", |(_, name)| name)
     }
 
-    /// Whether checks of `kind` have this fact.
+    /// Returns `true` if checks of `kind` provide this fact.
     pub(super) fn is_of(self, kind: Kind) -> bool {
         match self {
             Self::Listed(fact) => fact.is_of(kind),
@@ -163,7 +165,8 @@ impl Fact {
         }
     }
 
-    /// The type that its value always has, in the words of [`Value::sort`].
+    /// Returns the fact's type name as given by [`Value::type_name`], or `None` if it is not a
+    /// fixed scalar type.
     pub(super) fn value_sort(self) -> Option<&'static str> {
         match self {
             Self::Json
@@ -188,17 +191,19 @@ impl Fact {
         }
     }
 
-    /// Whether messages may show the value. They never show a body, which may hold anything.
+    /// Returns `true` if the value may appear in messages. Bodies never do, because they can
+    /// contain anything.
     pub(super) fn is_shown(self) -> bool {
         !matches!(self, Self::Body | Self::TcpReceived)
     }
 }
 
-/// The values that the steps of a flow have taken, by name.
+/// Values captured by a flow's steps, keyed by name.
 pub type Values = serde_json::Map<String, serde_json::Value>;
 
-/// What one check saw. All assertions of its monitor share it, with one budget of steps
-/// ([`ASSERTION_STEPS`]).
+/// The evaluation context for one check result.
+///
+/// All of a monitor's assertions share this context and its step budget ([`ASSERTION_STEPS`]).
 #[derive(Debug)]
 pub struct Facts<'a> {
     pub(super) seen: &'a Observation,
@@ -207,10 +212,11 @@ pub struct Facts<'a> {
     cut: bool,
     now_ms: i64,
     values: Option<&'a Values>,
-    /// Multiplies the limits of steps and JSON values.
+    /// Multiplier for the step budget and the JSON value limit.
     factor: u64,
     steps: Cell<u64>,
-    /// Kept, because an expression may read a header 100,000 times.
+    /// Headers with repeated values joined. Cached because an expression may read a header 100,000
+    /// times.
     joined: OnceCell<Vec<(&'a str, Cow<'a, str>)>>,
     text: OnceCell<Cow<'a, str>>,
     json: OnceCell<Result<serde_json::Value, Error>>,
@@ -218,8 +224,11 @@ pub struct Facts<'a> {
 }
 
 impl<'a> Facts<'a> {
-    /// Header names are in lower case. `body` is what http or tcp read, and `cut` says whether
-    /// there was more. `now_ms` is the time since 1970.
+    /// Creates the context for a check result.
+    ///
+    /// Header names must be lower case. `body` is the data read by an HTTP or TCP check, and
+    /// `is_truncated` indicates that more was available. `now_ms` is in milliseconds since the Unix
+    /// epoch.
     pub fn new(
         seen: &'a Observation,
         headers: &'a [(String, String)],
@@ -243,53 +252,54 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Adds the values of earlier steps.
+    /// Sets the values captured by earlier flow steps.
     #[must_use]
     pub fn with_values(self, values: Option<&'a Values>) -> Self {
         Self { values, ..self }
     }
 
-    /// Multiplies the limits of steps and JSON values.
+    /// Multiplies the step budget and the JSON value limit by `factor`.
     #[must_use]
     pub fn with_factor(self, factor: u64) -> Self {
         Self { factor, steps: Cell::new(factor * ASSERTION_STEPS), ..self }
     }
 
-    /// What [`Self::with_factor`] has set, or 1.
+    /// Returns the limit multiplier set by [`Self::with_factor`]. Defaults to 1.
     pub fn factor(&self) -> u64 {
         self.factor
     }
 
-    /// Gives the next expressions a budget of their own.
+    /// Resets the step budget for subsequent expressions.
     pub fn renew_budget(&self) {
         self.steps.set(self.factor * ASSERTION_STEPS);
     }
 
-    /// The body as JSON, or why it is not JSON. It is parsed only once.
+    /// Returns the body parsed as JSON, or an error message. The result is cached.
     pub fn body_as_json(&self) -> Result<&serde_json::Value, String> {
         self.json().map_err(|error| error.to_string())
     }
 
-    /// The length of the text that [`Self::body_as_json`] parses.
+    /// Returns the length of the body in bytes.
     pub fn body_bytes(&self) -> usize {
         self.body.len()
     }
 
-    /// Takes `steps` from the budget. Once the budget is used up, every call fails.
+    /// Deducts `steps` from the budget, or returns an error if the budget is exhausted.
     pub(super) fn charge(&self, steps: usize) -> Result<(), Error> {
         let left = self.steps.get().checked_sub(steps as u64);
         self.steps.set(left.unwrap_or(0));
         left.map(|_| ()).ok_or(Error::TooCostly(self.factor * ASSERTION_STEPS))
     }
 
-    /// The value of `fact`. `None` if the check has none, such as the duration of a phase that did
-    /// not happen.
+    /// Returns the value of `fact`, or `None` if the check did not produce it (for example, the
+    /// duration of a phase that never ran).
     pub(super) fn get(&self, fact: Fact) -> Result<Option<Value<'_>>, Error> {
         let seen = self.seen;
         let details = seen.details.as_deref();
         let icmp = details.and_then(|details| details.icmp.as_ref());
         let dns = details.and_then(|details| details.dns.as_ref());
         let tls = details.and_then(|details| details.tls.as_ref());
+
         Ok(match fact {
             Fact::Status => seen.status.map(|status| Value::Int(i64::from(status))),
             Fact::Body | Fact::TcpReceived => Some(lent(self.text())),
@@ -365,7 +375,7 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// Joins repeated headers to one list (RFC 9110, section 5.3).
+/// Combines repeated headers into one comma-separated value (RFC 9110, section 5.3).
 fn joined(headers: &[(String, String)]) -> Vec<(&str, Cow<'_, str>)> {
     let mut by_name: BTreeMap<&str, Cow<'_, str>> = BTreeMap::new();
     for (name, value) in headers {
@@ -393,12 +403,12 @@ fn listed<'a>(fact: &FactInfo, value: &'a FactValue) -> Value<'a> {
     }
 }
 
-/// The answers of a name server, with TXT records as plain text.
+/// DNS answers, with TXT records decoded to plain text.
 #[derive(Debug)]
 struct Texts {
-    /// Each answer as one text, as readers of TXT records join it (RFC 7208, section 3.3).
+    /// Each answer with its strings concatenated, as TXT clients do (RFC 7208, section 3.3).
     joined: Vec<String>,
-    /// Each answer as the strings that it was split into.
+    /// The individual strings of each answer.
     parts: Vec<Vec<String>>,
 }
 
@@ -409,8 +419,8 @@ impl Texts {
     }
 }
 
-/// The strings of a TXT record. The data of other records does not begin with a quote and is one
-/// string.
+/// Splits a TXT answer into its strings. Other record types, which never start with a quote, are
+/// returned as a single string.
 fn strings(answer: &str) -> Vec<String> {
     let data = answer.starts_with('"').then(|| RecordData::parse(RecordType::Txt, answer));
     match data {
@@ -462,6 +472,7 @@ mod tests {
             },
             other => panic!("no headers: {other:?}"),
         };
+
         assert_eq!(vary(), "a, b");
         assert_eq!(vary().as_ptr(), vary().as_ptr());
     }

@@ -1,4 +1,4 @@
-//! Functions that an expression may call.
+//! Built-in functions available to expressions.
 
 use super::error::Error;
 use super::fact::Facts;
@@ -8,7 +8,7 @@ use super::value::{Text, Value};
 use super::{texts, times};
 use crate::date::rfc3339;
 
-/// Calls `function`. The compiler has checked the number of `args`.
+/// Calls `function`. The argument count has already been checked at compile time.
 pub(super) fn call<'a>(
     function: Function,
     args: &[Value<'a>],
@@ -21,6 +21,7 @@ pub(super) fn call<'a>(
             facts.charge(text.as_str().len() / BYTES_A_STEP)?;
         }
     }
+
     match (function, args) {
         (Function::Timestamp, [value]) => return times::timestamp(value),
         (Function::Duration, [Value::Text(text)]) => return times::duration(text.as_str()),
@@ -76,7 +77,8 @@ fn of_text<'a>(function: Function, text: &Text<'a>) -> Result<Value<'a>, Error> 
     })
 }
 
-/// Returns `None` if the function does not accept such a value.
+/// Calls a unary function on a non-string value. Returns `None` if the function does not support
+/// the value's type.
 fn of_value<'a>(
     function: Function,
     value: &Value<'a>,
@@ -84,11 +86,12 @@ fn of_value<'a>(
 ) -> Option<Result<Value<'a>, Error>> {
     let overflow = || Error::Overflow(function.as_str());
     let number = match (whole(value), value) {
-        // Rounds towards zero. The conversion below refuses numbers that do not fit.
+        // Round towards zero. Out-of-range numbers are rejected by the conversions below.
         (None, Value::Double(double)) if double.is_finite() => Some(*double as i128),
         (number, _) => number,
     };
     let size = |len: usize| Value::Int(i64::try_from(len).unwrap_or(i64::MAX));
+
     Some(match (function, value) {
         (Function::Size, Value::List(list)) => Ok(size(list.len())),
         (Function::Size, Value::Map(map)) => facts.charge(1).map(|()| size(map.len())),

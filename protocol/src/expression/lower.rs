@@ -1,5 +1,5 @@
-//! Compiles the parser's tree. Refuses unknown names and functions, bad patterns, and expressions
-//! beyond the limits.
+//! Lowers the CEL syntax tree to nodes that can be evaluated, rejecting unknown variables and
+//! functions, invalid patterns and expressions that exceed the limits.
 
 use super::Rule;
 use super::fact::{Fact, names};
@@ -16,7 +16,7 @@ pub(super) struct Lowering {
     nodes: usize,
     depth: usize,
     loops: usize,
-    /// Names of the variables of the enclosing loops.
+    /// Variable names bound by the enclosing loops.
     scope: Vec<String>,
 }
 
@@ -30,6 +30,7 @@ impl Lowering {
         if self.depth > ASSERTION_DEPTH {
             return Err(Rule::Depth);
         }
+
         let node = match &expr.expr {
             Expr::Literal(literal) => literal_node(literal)?,
             Expr::Ident(name) => self.name(name)?,
@@ -43,6 +44,7 @@ impl Lowering {
             Expr::Struct(_) => return Err(Rule::Unknown("messages such as `Name{…}`".to_owned())),
             Expr::Comprehension(_) | Expr::Unspecified => return Err(Rule::Syntax(String::new())),
         };
+
         self.depth -= 1;
         Ok(node)
     }
@@ -55,7 +57,7 @@ impl Lowering {
         exprs.iter().map(|expr| self.node(expr)).collect()
     }
 
-    /// Compiles exactly `N` operands.
+    /// Lowers exactly `N` operands.
     fn operands<const N: usize>(&mut self, exprs: &[IdedExpr]) -> Result<Box<[Node; N]>, Rule> {
         let nodes = self.all(exprs)?.into_boxed_slice();
         nodes.try_into().map_err(|_| Rule::Syntax(String::new()))
@@ -68,6 +70,7 @@ impl Lowering {
         if let Some(fact) = Fact::by_name(name) {
             return Ok(Node::Fact(fact));
         }
+
         let section = format!("{name}.");
         let fields = names().filter_map(|fact| fact.strip_prefix(&section));
         let fields: Vec<&str> = fields.collect();
@@ -97,6 +100,7 @@ impl Lowering {
         if let Some(operator) = binary(&call.func_name) {
             return Ok(Node::Binary(operator, self.operands(args)?));
         }
+
         match (&*call.func_name, call.target.as_deref(), args) {
             (operators::LOGICAL_AND, ..) => Ok(Node::And(self.operands(args)?)),
             (operators::LOGICAL_OR, ..) => Ok(Node::Or(self.operands(args)?)),
@@ -147,12 +151,14 @@ impl Lowering {
             _ => return Err(Rule::Arguments(name.to_owned(), "2")),
         };
         let Expr::Ident(variable) = &variable.expr else { return Err(Rule::Variable) };
-        // The range of a loop cannot use the loop's variable.
+
+        // Lower the range first, because the loop variable is not in scope there.
         let range = self.node(range)?;
         self.loops += 1;
         if self.loops > ASSERTION_LOOPS {
             return Err(Rule::Loops);
         }
+
         self.scope.push(variable.clone());
         let test = test.map(|test| self.node(test)).transpose()?;
         let becomes = becomes.map(|becomes| self.node(becomes)).transpose()?;
@@ -173,12 +179,14 @@ impl Lowering {
         let Some((_, fewest)) = forms.peek().copied() else {
             return Err(unknown(&format!("{name}()")));
         };
+
         let nodes = target.into_iter().chain(args).map(|expr| self.node(expr));
         let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
         let Some((function, _)) = forms.find(|(_, wanted)| *wanted == args.len()) else {
             return Err(Rule::Arguments(name.to_owned(), ["no", "1", "2"][fewest]));
         };
-        // Otherwise a typing error would fail every check.
+
+        // Validate duration literals now, because a typo would otherwise fail every check.
         if let (Function::Duration, [Node::Text(text)]) = (function, &nodes[..]) {
             times::duration(text).map_err(|_| Rule::Duration)?;
         }
@@ -186,7 +194,7 @@ impl Lowering {
     }
 }
 
-/// The source of a pattern.
+/// Returns the source of a pattern, which must be a string literal.
 fn literal(pattern: &IdedExpr) -> Result<&str, Rule> {
     match &pattern.expr {
         Expr::Literal(LiteralValue::String(source)) => Ok(source.inner()),
@@ -206,8 +214,8 @@ fn literal_node(literal: &LiteralValue) -> Result<Node, Rule> {
     })
 }
 
-/// The fact that `section.field` names. Returns `None` for another section, and an error if the
-/// section does not have the field.
+/// Resolves a `section.field` expression to a fact. Returns `None` if the section is unknown, and
+/// an error if a known section has no such field.
 fn fact_of(expr: &Expr) -> Result<Option<Fact>, Rule> {
     let Expr::Select(select) = expr else { return Ok(None) };
     let Expr::Ident(section) = &select.operand.expr else { return Ok(None) };
@@ -219,11 +227,11 @@ fn fact_of(expr: &Expr) -> Result<Option<Fact>, Rule> {
     Fact::by_name(&name).map(Some).ok_or_else(|| unknown(&name))
 }
 
-/// `response.json()`.
+/// Resolves a fact that is written as a method call, such as `response.json()`.
 fn called_fact(call: &CallExpr) -> Option<Fact> {
     let Expr::Ident(section) = &call.target.as_deref()?.expr else { return None };
     let name = format!("{section}.{}()", call.func_name);
-    Fact::by_name(&name).filter(|_| call.args.is_empty())
+    if call.args.is_empty() { Fact::by_name(&name) } else { None }
 }
 
 fn unknown(name: &str) -> Rule {

@@ -1,4 +1,4 @@
-//! Messages about assertions that do not hold: the expression, and the values that it read.
+//! Formats assertion failure messages, which show the expression and the values it read.
 
 use super::error::Error;
 use super::evaluate::evaluate;
@@ -10,18 +10,22 @@ use crate::date::rfc3339;
 use crate::failure::FailureMessage;
 use crate::redaction::excerpt;
 
-/// Characters of an expression in a message, and of a value.
+/// Maximum number of characters of an expression to include in a message.
 const SOURCE_CHARS: usize = 200;
+/// Maximum number of characters of a value to include in a message.
 const VALUE_CHARS: usize = 60;
-/// Values in a message.
+/// Maximum number of values to include in a message.
 const VALUES: usize = 4;
 
-/// `response.json().status == "ok"` is false: response.json().status is "degraded".
+/// Formats the message for an assertion that evaluated to false, for example:
+///
+/// > `response.json().status == "ok"` is false: response.json().status is "degraded"
 pub(super) fn is_false(source: &str, root: &Node, facts: &Facts<'_>) -> FailureMessage {
     let mut message =
         FailureMessage::assertion(format!("`{}` is false", excerpt(source, SOURCE_CHARS)));
     let mut named = Vec::new();
     paths(root, &mut named);
+
     let mut before = ": ";
     for (path, node) in named.into_iter().take(VALUES) {
         let label = format!("{before}{path} is ");
@@ -39,14 +43,17 @@ pub(super) fn is_false(source: &str, root: &Node, facts: &Facts<'_>) -> FailureM
     message
 }
 
-/// `response.json().status == "ok"` has no value: response.json().status is not there.
+/// Formats the message for an expression that could not be evaluated, for example:
+///
+/// > `response.json().status == "ok"` has no value: response.json().status is not there
 pub(super) fn has_no_value(source: &str, error: &Error) -> FailureMessage {
     let error = error.to_string();
     FailureMessage::trusted(format!("`{}` has no value: ", excerpt(source, SOURCE_CHARS)))
         .append(&excerpt(&error, SOURCE_CHARS))
 }
 
-/// Finds the names whose value is known without evaluation, in their longest form and once each.
+/// Collects the distinct fact paths in `node` that have no computed indices. Only complete paths
+/// are included, not their prefixes.
 fn paths<'n>(node: &'n Node, found: &mut Vec<(String, &'n Node)>) {
     if node.fixed_path().is_some() {
         let path = node.path();

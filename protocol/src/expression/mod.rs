@@ -1,20 +1,21 @@
-//! Assertions: expressions in CEL (the Common Expression Language) over what a check saw.
+//! Assertions on check results, written in CEL (the Common Expression Language).
 //!
-//! The author of an assertion may be hostile or careless, and so may the target. The crate `cel`
-//! only parses, because its evaluation has no limits. The evaluation is here:
+//! Neither the assertion's author nor the target is trusted. The `cel` crate has no evaluation
+//! limits, so it is used only for parsing, and this module implements evaluation:
 //!
-//! - Before a check: length, number of parts, depth and loops are limited. Only known names and
-//!   functions are accepted. Patterns are literals and compiled once. The parser is recursive, so
-//!   it runs on a stack of its own.
-//! - During a check: each step costs as much as the data that it reads. All assertions of a check
-//!   share one budget, which limits the memory too. An assertion that exceeds it fails and says so.
+//! - Compilation limits the length, node count, depth and loops, and accepts only known variables
+//!   and functions. Patterns must be literals and are compiled once. The parser is recursive, so it
+//!   runs on a separate stack.
+//! - Evaluation charges each operation in proportion to the data it reads. All assertions in a
+//!   check share one budget, which also bounds memory use. An assertion that exceeds the budget
+//!   fails with an explanatory message.
 //!
-//! Three things are simpler than in CEL. Whole numbers and fractions mix:
-//! `response.json().price * 2` works for 3 and for 3.5. Header names ignore case. `has(phases.tls)`
-//! tells whether a phase happened.
+//! There are three simplifications compared with standard CEL. Integers and floats can be mixed, so
+//! `response.json().price * 2` works for both 3 and 3.5. Header names are case-insensitive.
+//! `has(phases.tls)` tests whether a phase occurred.
 //!
-//! To add a name, see `fact.rs`. To add a function, see `node.rs` and `functions.rs`. Both are
-//! documented in docs/reference/assertions.md.
+//! To add a variable, see `fact.rs`. To add a function, see `node.rs` and `functions.rs`. Variables
+//! and functions are documented in docs/reference/assertions.md.
 
 mod error;
 mod evaluate;
@@ -42,7 +43,7 @@ pub use fact::{Facts, Values};
 use node::{Node, Operator};
 use value::Value;
 
-/// Why an expression is refused. The text continues a sentence that begins with the field's name.
+/// An error compiling an expression. The message is worded to follow a field name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Rule {
     #[error("must be 1 to {ASSERTION_BYTES} bytes")]
@@ -83,23 +84,23 @@ pub enum Rule {
     Sorts(&'static str, &'static str, &'static str),
 }
 
-/// Names that were added after the first version, without those of later kinds.
+/// Variables added after the first release, excluding those specific to newer monitor kinds.
 const NEWER: [&str; 3] = ["certificate.lifetime_days", "dns.text_parts", "dns.texts"];
 
-/// Every name that an expression may use.
+/// Returns the names of all variables available to expressions.
 pub fn names() -> impl Iterator<Item = &'static str> {
     fact::names()
 }
 
-/// What a probe must keep for an expression.
+/// The parts of a response that a probe must retain to evaluate an expression.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Uses {
-    /// The whole body.
+    /// Whether the complete body is needed.
     pub body: bool,
     pub headers: bool,
 }
 
-/// One assertion, compiled.
+/// A compiled assertion.
 #[derive(Debug)]
 pub struct Expression {
     source: String,
@@ -113,16 +114,18 @@ impl Expression {
         if expression.root.may_be_bool() { Ok(expression) } else { Err(Rule::NotATest) }
     }
 
-    /// Like [`Expression::parse`], for an expression whose result is a value.
+    /// Like [`Expression::parse`], but does not require the result to be a boolean.
     pub fn parse_value(source: &str, kind: Kind) -> Result<Self, Rule> {
         if !(1..=ASSERTION_BYTES).contains(&source.len()) {
             return Err(Rule::Length);
         }
+
         let root = stacker::grow(ASSERTION_STACK_BYTES, || {
             let env = cel::Env::default().with_optional_support(false);
             let tree = env.parser().max_recursion_depth(ASSERTION_NESTING).parse(source);
             lower::Lowering::default().node(&tree.map_err(syntax)?)
         })?;
+
         let expression = Self { source: source.trim().to_owned(), root };
         match expression.facts().into_iter().find(|fact| !fact.is_of(kind)) {
             Some(fact) => Err(Rule::Kind(fact.name(), kind.as_str())),
@@ -130,14 +133,15 @@ impl Expression {
         }
     }
 
-    /// What the probe must keep of an answer.
+    /// Returns the parts of the response that the probe must retain.
     pub fn uses(&self) -> Uses {
         let facts = self.facts();
         let any = |wanted: &[Fact]| facts.iter().any(|fact| wanted.contains(fact));
         Uses { body: any(&[Fact::Body, Fact::Json]), headers: any(&[Fact::Headers]) }
     }
 
-    /// Whether it asks that the body lacks something. A part of the body cannot show that.
+    /// Returns `true` if the expression asserts that something is absent from the body, which a
+    /// truncated body cannot prove.
     pub fn denies_body(&self) -> bool {
         let mut open = vec![(&self.root, false)];
         while let Some((node, is_denied)) = open.pop() {
@@ -155,8 +159,8 @@ impl Expression {
         false
     }
 
-    /// Checks that the expression is true. Otherwise returns a message with the values that it
-    /// read.
+    /// Evaluates the assertion. If it does not hold, returns an error message that includes the
+    /// values it read.
     pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> {
         self.verify(facts).map_err(|message| message.text)
     }
@@ -174,7 +178,8 @@ impl Expression {
         }
     }
 
-    /// The text, number or truth value that the expression results in, or why it has none.
+    /// Evaluates the expression to a string, number or boolean. Returns an error message on
+    /// failure.
     pub fn value(&self, facts: &Facts<'_>) -> Result<serde_json::Value, String> {
         match evaluate::evaluate(&self.root, facts) {
             Ok(Value::Text(text)) => Ok(text.as_str().into()),
@@ -191,7 +196,8 @@ impl Expression {
         }
     }
 
-    /// The number that the expression results in. True is 1, and times and durations are seconds.
+    /// Evaluates the expression to a number. `true` becomes 1, and timestamps and durations are
+    /// converted to seconds.
     pub fn number(&self, facts: &Facts<'_>) -> Option<f64> {
         match evaluate::evaluate(&self.root, facts).ok()? {
             Value::Bool(value) => Some(f64::from(u8::from(value))),
@@ -201,7 +207,7 @@ impl Expression {
         }
     }
 
-    /// The names that it reads below `values`.
+    /// Returns the keys that the expression looks up in `values`.
     pub(crate) fn value_names(&self) -> impl Iterator<Item = &str> {
         self.nodes().filter_map(|node| match node {
             Node::Field(of, name) if matches!(**of, Node::Fact(Fact::Values)) => {
@@ -215,7 +221,7 @@ impl Expression {
         })
     }
 
-    /// Whether only agents with the capability `apis:1` can evaluate it.
+    /// Returns `true` if the expression requires an agent with the `apis:1` capability.
     pub(crate) fn needs_apis(&self) -> bool {
         self.nodes().any(|node| match node {
             Node::Fact(Fact::Now | Fact::Values) | Node::Extract(..) => true,
@@ -224,12 +230,13 @@ impl Expression {
         })
     }
 
-    /// Names that agents of the first version do not know.
+    /// Returns the variables in the expression that agents from the first release do not support.
     pub(crate) fn newer(&self) -> impl Iterator<Item = &'static str> + use<> {
         self.facts().into_iter().map(Fact::name).filter(|name| NEWER.contains(name))
     }
 
-    /// The first comparison whose result does not depend on the check.
+    /// Returns an error for the first comparison between mismatched types, whose result would be
+    /// the same for every check.
     pub fn pointless(&self) -> Option<Rule> {
         self.nodes().find_map(|node| match node {
             Node::Binary(operator, sides) if operator.compares() => {
@@ -244,7 +251,7 @@ impl Expression {
         })
     }
 
-    /// The patterns of every `matches` and `extract`.
+    /// Returns the patterns of all `matches` and `extract` calls.
     pub(crate) fn patterns(&self) -> Vec<&Pattern> {
         let mut found = Vec::new();
         for node in self.nodes() {
@@ -255,7 +262,7 @@ impl Expression {
         found
     }
 
-    /// The facts that the expression uses, with repetitions.
+    /// Returns the facts referenced by the expression, including duplicates.
     fn facts(&self) -> Vec<Fact> {
         let fact = |node: &Node| match node {
             Node::Fact(fact) | Node::HasFact(fact) => Some(*fact),
@@ -274,14 +281,14 @@ impl Expression {
     }
 }
 
-/// The parser's first error, on one line.
+/// Converts the parser's first error into a single-line syntax error.
 fn syntax(errors: cel::ParseErrors) -> Rule {
     let Some(first) = errors.errors.first() else { return Rule::Syntax(String::new()) };
     let (line, column) = first.pos;
     Rule::Syntax(format!(" (line {line}, column {column}: {})", complaint(&first.msg)))
 }
 
-/// Cuts an error before the text that the parser quotes, which may be a secret.
+/// Truncates a parser error message before any quoted source text, which may contain a secret.
 fn complaint(sentence: &str) -> &str {
     let end = match sentence.contains("missing '") {
         true => sentence.find("' at ").map(|quote| quote + 1),

@@ -1,4 +1,4 @@
-//! An expression, ready to be evaluated: names resolved, patterns compiled.
+//! The compiled expression tree, with names resolved and patterns compiled.
 
 use super::fact::Fact;
 use crate::pattern::Pattern;
@@ -12,7 +12,7 @@ pub(super) enum Node {
     Double(f64),
     Text(String),
     Fact(Fact),
-    /// A loop's variable: its place in the scope, and its name.
+    /// A loop variable, with its index in the scope stack and its name.
     Variable(usize, String),
     List(Vec<Self>),
     Map(Vec<(Self, Self)>),
@@ -24,7 +24,7 @@ pub(super) enum Node {
     Negate(Box<Self>),
     And(Box<[Self; 2]>),
     Or(Box<[Self; 2]>),
-    /// Condition, value if true, value if false.
+    /// A ternary expression: `[condition, then, else]`.
     If(Box<[Self; 3]>),
     Binary(Operator, Box<[Self; 2]>),
     Call(Function, Vec<Self>),
@@ -34,7 +34,7 @@ pub(super) enum Node {
 }
 
 impl Node {
-    /// The type of a literal, in the words of [`super::value::Value::sort`].
+    /// Returns a literal's type name, as given by [`super::value::Value::type_name`].
     pub(super) fn literal_sort(&self) -> Option<&'static str> {
         match self {
             Self::Bool(_) => Some("true or false"),
@@ -48,9 +48,9 @@ impl Node {
 #[derive(Debug)]
 pub(super) struct LoopNode {
     pub(super) range: Node,
-    /// The condition for an element. `map` with two arguments has none.
+    /// The predicate applied to each element. `None` for the two-argument form of `map`.
     pub(super) test: Option<Node>,
-    /// The new value of an element, in a `map`.
+    /// The expression that `map` applies to each element.
     pub(super) becomes: Option<Node>,
 }
 
@@ -97,18 +97,19 @@ impl Operator {
         }
     }
 
-    /// Whether sides of different types are always different.
+    /// Returns `true` for equality and ordering operators, whose operands should have the same
+    /// type.
     pub(super) fn compares(self) -> bool {
         self.is_test() && self != Self::In
     }
 
-    /// Whether the result is true or false.
+    /// Returns `true` if the operator produces a boolean.
     pub(super) fn is_test(self) -> bool {
         !matches!(self, Self::Add | Self::Subtract | Self::Multiply | Self::Divide | Self::Modulo)
     }
 }
 
-/// Functions. `matches`, `extract` and the loops are nodes of their own.
+/// A built-in function. `matches`, `extract` and loops have dedicated node types instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Function {
     Contains,
@@ -130,7 +131,8 @@ pub(super) enum Function {
     Duration,
 }
 
-/// Name, whether it is a method (`x.f(…)`), and the number of arguments, with `x`.
+/// Function signatures as `(function, name, is_method, arity)`. For a method, `x.f(…)`, the arity
+/// includes the receiver `x`.
 pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 19] = [
     (Function::Contains, "contains", true, 2),
     (Function::StartsWith, "startsWith", true, 2),
@@ -154,7 +156,7 @@ pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 19] = [
 ];
 
 impl Function {
-    /// Whether only agents with the capability `apis:1` know it.
+    /// Returns `true` if the function requires an agent with the `apis:1` capability.
     pub(super) fn needs_apis(self) -> bool {
         use Function::{Duration, IndexOf, Replace, Split, Substring, Timestamp};
         matches!(self, Split | Substring | IndexOf | Replace | Timestamp | Duration)
@@ -166,7 +168,8 @@ impl Function {
 }
 
 impl Node {
-    /// The name as in the source, with fields and indices. Parts that are no names become `…`.
+    /// Formats the node as a path with fields and indices, as written in the source. Other
+    /// subexpressions are shown as `…`.
     pub(super) fn path(&self) -> String {
         match self {
             Self::Fact(fact) => fact.name().to_owned(),
@@ -182,7 +185,7 @@ impl Node {
         }
     }
 
-    /// The fact at the root of such a name. `None` if an index must be evaluated first.
+    /// Returns the fact at the root of this path, or `None` if the path contains a computed index.
     pub(super) fn fixed_path(&self) -> Option<Fact> {
         match self {
             Self::Fact(fact) => Some(*fact),
@@ -195,7 +198,7 @@ impl Node {
         }
     }
 
-    /// Returns `false` if the value can never be true or false.
+    /// Returns `false` if the node can never evaluate to a boolean.
     pub(super) fn may_be_bool(&self) -> bool {
         match self {
             Self::Null
@@ -218,7 +221,7 @@ impl Node {
         }
     }
 
-    /// The direct children.
+    /// Returns the node's direct children.
     pub(super) fn children(&self) -> Vec<&Self> {
         match self {
             Self::List(nodes) | Self::Call(_, nodes) => nodes.iter().collect(),

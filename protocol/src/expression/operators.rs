@@ -1,4 +1,4 @@
-//! Operators. Numbers of different types mix, and whole numbers are exact.
+//! Unary and binary operators. Numeric types can be mixed, and integer arithmetic is exact.
 
 use super::error::Error;
 use super::fact::Facts;
@@ -7,10 +7,10 @@ use super::times;
 use super::value::{List, Map, Value};
 use std::cmp::Ordering;
 
-/// Bytes of text that one step covers.
+/// Number of bytes of string data that cost one step to process.
 pub(super) const BYTES_A_STEP: usize = 32;
 
-/// How much more a copy costs than a comparison.
+/// The cost of copying data, relative to comparing it.
 const COPY: usize = 4;
 
 pub(super) fn mismatch(operator: &'static str, left: &Value<'_>, right: &Value<'_>) -> Error {
@@ -43,7 +43,7 @@ pub(super) fn negate(value: Value<'_>) -> Result<Value<'_>, Error> {
     }
 }
 
-/// The value of a whole number. `3.0` is a fraction.
+/// Returns the value as an integer. Floats return `None`, even whole ones such as `3.0`.
 pub(super) fn whole(value: &Value<'_>) -> Option<i128> {
     match value {
         Value::Int(value) => Some(i128::from(*value)),
@@ -76,7 +76,7 @@ fn compute<'a>(
 ) -> Result<Value<'a>, Error> {
     let sign = operator.as_str();
     if let (Some(a), Some(b)) = (whole(left), whole(right)) {
-        // Both sides have at most 65 bits, so only a product can overflow.
+        // Each operand fits in 65 bits, so only multiplication can overflow an `i128`.
         let result = match operator {
             Operator::Add => Some(a + b),
             Operator::Subtract => Some(a - b),
@@ -87,6 +87,7 @@ fn compute<'a>(
         };
         return integer(result.ok_or(Error::Overflow(sign))?, sign);
     }
+
     match (as_double(left), as_double(right), operator) {
         (Some(a), Some(b), Operator::Add) => Ok(Value::Double(a + b)),
         (Some(a), Some(b), Operator::Subtract) => Ok(Value::Double(a - b)),
@@ -115,7 +116,8 @@ fn elements<'a>(list: &List<'a>) -> impl Iterator<Item = Value<'a>> {
     (0..list.len()).filter_map(|index| list.get(index))
 }
 
-/// Values of different types are not equal. That is not an error.
+/// Tests two values for equality. Values of different types compare as unequal rather than causing
+/// an error.
 pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> Result<bool, Error> {
     facts.charge(1)?;
     Ok(match (left, right) {
@@ -148,6 +150,7 @@ fn equal_maps(a: &Map<'_>, b: &Map<'_>, facts: &Facts<'_>) -> Result<bool, Error
     if a.len() != b.len() {
         return Ok(false);
     }
+
     for key in a.keys() {
         let (Some(a), Some(b)) = (value_at(a, &key, facts)?, value_at(b, &key, facts)?) else {
             return Ok(false);
@@ -168,6 +171,7 @@ fn value_at<'a>(
         facts.charge(map.lookup_steps(name.as_str().len()))?;
         return Ok(map.get(name.as_str()));
     }
+
     facts.charge(map.lookup_steps(0))?;
     let Map::Made(entries) = map else { return Ok(None) };
     for (other, value) in entries.iter() {
@@ -212,6 +216,7 @@ fn compare(
         _ if as_double(left).is_some() && as_double(right).is_some() => numbers(left, right),
         _ => return Err(mismatch(operator.as_str(), left, right)),
     };
+
     // A comparison with NaN is always false.
     Ok(ordering.is_some_and(|ordering| match operator {
         Operator::Less => ordering.is_lt(),
@@ -231,12 +236,15 @@ fn numbers(left: &Value<'_>, right: &Value<'_>) -> Option<Ordering> {
     }
 }
 
-/// Compares exactly, because a conversion to either type would round.
+/// Compares an integer with a float exactly. Converting either to the other's type could lose
+/// precision.
 fn whole_and_double(a: i128, b: f64) -> Option<Ordering> {
     if b.is_nan() {
         return None;
     }
-    // The conversion saturates far beyond 64 bits.
+
+    // The cast to `i128` only saturates far outside the 64-bit range of `a`, so the ordering is
+    // preserved.
     let floor = b.floor();
     let ordering = a.cmp(&(floor as i128));
     Some(if ordering.is_eq() && b > floor { Ordering::Less } else { ordering })

@@ -1,11 +1,11 @@
-//! Functions that take a part of a text. Positions count characters, from 0.
+//! String functions. Positions are zero-based character indices.
 
 use super::error::Error;
 use super::fact::Facts;
 use super::operators::{BYTES_A_STEP, whole};
 use super::value::Value;
 
-/// `text.split(separator)`.
+/// Implements `text.split(separator)`.
 pub(super) fn split<'a>(text: &str, mark: &str, facts: &Facts<'_>) -> Result<Value<'a>, Error> {
     if mark.is_empty() {
         return Err(Error::Operand { name: "split", sort: "an empty separator" });
@@ -14,7 +14,7 @@ pub(super) fn split<'a>(text: &str, mark: &str, facts: &Facts<'_>) -> Result<Val
     Ok(Value::list(parts.collect::<Result<_, _>>()?))
 }
 
-/// `text.substring(from)` and `text.substring(from, to)`.
+/// Implements `text.substring(from)` and `text.substring(from, to)`.
 pub(super) fn substring<'a>(text: &str, bounds: &[Value<'_>]) -> Result<Value<'a>, Error> {
     let offset = |bound: &Value<'_>| {
         let place = usize::try_from(whole(bound)?).ok()?;
@@ -27,13 +27,13 @@ pub(super) fn substring<'a>(text: &str, bounds: &[Value<'_>]) -> Result<Value<'a
     part.map(Value::text).ok_or(Error::Operand { name: "substring", sort })
 }
 
-/// `text.indexOf(part)`, which is -1 if the part is not there.
+/// Implements `text.indexOf(needle)`, which returns -1 if there is no match.
 pub(super) fn index_of<'a>(text: &str, part: &str) -> Value<'a> {
     let before = text.find(part).map(|at| text[..at].chars().count());
     Value::Int(before.and_then(|count| i64::try_from(count).ok()).unwrap_or(-1))
 }
 
-/// `text.replace(old, new)`.
+/// Implements `text.replace(old, new)`.
 pub(super) fn replace<'a>(
     [text, old, new]: [&str; 3],
     facts: &Facts<'_>,

@@ -1,4 +1,4 @@
-//! Times and durations, both in milliseconds.
+//! Timestamp and duration functions. Both types are represented in milliseconds.
 
 use super::error::Error;
 use super::node::Operator;
@@ -9,10 +9,12 @@ use crate::duration::Span;
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 
-/// A number from here on counts milliseconds. As seconds, it would lie beyond the year 5000.
+/// Numeric timestamps at or above this value are treated as milliseconds, because in seconds they
+/// would be after the year 5000.
 const MILLIS_FROM: f64 = 1e11;
 
-/// `timestamp(…)`: RFC 3339, a date of HTTP, or a number since 1970. A time without a zone is UTC.
+/// Implements `timestamp(…)`, which accepts RFC 3339, an HTTP date or a Unix timestamp. The time
+/// zone defaults to UTC.
 pub(super) fn timestamp<'a>(value: &Value<'_>) -> Result<Value<'a>, Error> {
     let of_number = |number: f64| {
         let ms = if number.abs() < MILLIS_FROM { number * 1e3 } else { number };
@@ -39,7 +41,7 @@ fn read(text: &str) -> Option<i64> {
         .or_else(|| text.parse().ok().map(millis))
 }
 
-/// `duration("1h30m")`.
+/// Implements `duration(…)`, which parses a string such as `1h30m`.
 pub(super) fn duration<'a>(text: &str) -> Result<Value<'a>, Error> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let ms = text.parse::<Span>().ok().and_then(|span| i64::try_from(span.as_millis()).ok());
@@ -47,13 +49,13 @@ pub(super) fn duration<'a>(text: &str) -> Result<Value<'a>, Error> {
     ms.map(|ms| Value::Duration(sign * ms)).ok_or(Error::Operand { name: "duration", sort })
 }
 
-/// `2m 5s`, or `-3s`.
+/// Formats a signed duration, such as `2m` or `-3s`.
 pub(super) fn duration_text(ms: i64) -> String {
     let length = Span(std::time::Duration::from_millis(ms.unsigned_abs()));
     format!("{}{length}", if ms < 0 { "-" } else { "" })
 }
 
-/// Adds or subtracts, if one side is a time or a duration.
+/// Adds or subtracts timestamps and durations.
 pub(super) fn compute<'a>(
     operator: Operator,
     left: &Value<'_>,

@@ -1,9 +1,10 @@
-//! Values of expressions. They are cheap to clone: facts are borrowed, and new values are shared.
+//! Runtime values. They are cheap to clone, because facts are borrowed and computed values are
+//! reference-counted.
 
 use std::borrow::Cow;
 use std::rc::Rc;
 
-/// Bytes that are compared in one step.
+/// Number of bytes that cost one step to compare.
 const BYTES_COMPARED: usize = 32;
 
 #[derive(Debug, Clone)]
@@ -11,12 +12,12 @@ pub(super) enum Value<'a> {
     Null,
     Bool(bool),
     Int(i64),
-    /// A number too large for `Int`, or written with a `u`.
+    /// An integer that is too large for `Int`, or was written with a `u` suffix.
     Uint(u64),
     Double(f64),
-    /// Milliseconds since 1970.
+    /// Milliseconds since the Unix epoch.
     Time(i64),
-    /// Milliseconds.
+    /// A duration in milliseconds.
     Duration(i64),
     Text(Text<'a>),
     List(List<'a>),
@@ -39,9 +40,9 @@ pub(super) enum List<'a> {
 #[derive(Debug, Clone)]
 pub(super) enum Map<'a> {
     Json(&'a serde_json::Map<String, serde_json::Value>),
-    /// Names in lower case, sorted and unique. A lookup ignores case.
+    /// HTTP headers with sorted, unique, lower-case names. Lookups are case-insensitive.
     Headers(&'a [(&'a str, Cow<'a, str>)]),
-    /// Keys are unique.
+    /// A map built during evaluation. Keys are unique.
     Made(Rc<Vec<(Value<'a>, Value<'a>)>>),
 }
 
@@ -54,7 +55,7 @@ impl<'a> Value<'a> {
         Self::List(List::Made(Rc::new(values)))
     }
 
-    /// Whole numbers become `Int` if they fit, so that `count + 1` works.
+    /// Converts a JSON value. Integers become `Int` where they fit, so that `count + 1` works.
     pub(super) fn of_json(json: &'a serde_json::Value) -> Self {
         match json {
             serde_json::Value::Null => Self::Null,
@@ -70,7 +71,7 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// The type of this value, for messages.
+    /// Describes the value's type for use in error messages.
     pub(super) fn sort(&self) -> &'static str {
         match self {
             Self::Null => "null",
@@ -113,7 +114,8 @@ impl<'a> List<'a> {
 }
 
 impl<'a> Map<'a> {
-    /// The cost of finding a key of `bytes`: the map's comparisons, each of at most as many bytes.
+    /// Returns the cost of a lookup in steps, assuming that each key comparison reads up to
+    /// `key_len` bytes.
     pub(super) fn lookup_steps(&self, bytes: usize) -> usize {
         let comparison = |count: usize| count.saturating_mul(bytes) / BYTES_COMPARED;
         match self {
@@ -134,7 +136,7 @@ impl<'a> Map<'a> {
         }
     }
 
-    /// The keys, in a fixed order.
+    /// Returns the keys in a deterministic order.
     pub(super) fn keys(&self) -> Vec<Value<'a>> {
         match self {
             Self::Json(fields) => fields.keys().map(|name| Value::Text(Text::Lent(name))).collect(),
@@ -145,7 +147,7 @@ impl<'a> Map<'a> {
         }
     }
 
-    /// The value of a text key.
+    /// Looks up a string key.
     pub(super) fn get(&self, key: &str) -> Option<Value<'a>> {
         match self {
             Self::Json(fields) => fields.get(key).map(Value::of_json),

@@ -1,7 +1,7 @@
-//! Turns Serde's errors into rules that people can follow, each with its field.
+//! Converts Serde errors into actionable messages that identify the offending field.
 //!
-//! Serde quotes the value that it found. This crate never repeats a value: it may be a secret in
-//! the wrong field, and errors end up in logs, tickets and screenshots.
+//! Unlike Serde's messages, these never quote the value. It may be a secret entered in the wrong
+//! field, and errors end up in logs, tickets and screenshots.
 
 use super::node::Step;
 use super::unknown;
@@ -9,20 +9,20 @@ use crate::problem::FieldProblem;
 use serde::de::{self, Expected, Unexpected};
 use std::fmt::{self, Display};
 
-/// Errors of types of other crates, by their first words.
+/// Maps the prefixes of other crates' error messages to user-facing replacements.
 const OTHERS: [(&str, &str); 2] =
     [("UUID parsing failed", "must be a UUID"), ("invalid IP address", "must be an IP address")];
 
-/// An error in the value at `path`, or in its field `field`.
+/// An error in the value at `path` or, if `field` is set, in one of that value's fields.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Fault {
-    /// From the value outwards.
+    /// The path to the value, innermost segment first.
     path: Vec<Step>,
     pub(super) field: Option<(FieldFault, String)>,
     rule: String,
 }
 
-/// An error in the presence of a field.
+/// The ways in which an object's set of fields can be wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum FieldFault {
     Unknown,
@@ -39,24 +39,24 @@ impl Fault {
         Self { field: Some((fault, name.to_owned())), ..Self::new(rule) }
     }
 
-    /// Adds the step that leads to the value from its parent.
+    /// Prepends a path segment as the error propagates to the parent value.
     pub(super) fn within(mut self, step: Step) -> Self {
         self.path.push(step);
         self
     }
 
-    /// From the document inwards.
+    /// Returns the path to the value, starting at the document root.
     pub(super) fn path(&self) -> Vec<Step> {
         self.path.iter().rev().cloned().collect()
     }
 
-    /// The field with the error, and the rule that it breaks.
+    /// Converts the error into a field path and a user-facing message.
     pub(super) fn problem(&self) -> FieldProblem {
         let last = self.field.iter().map(|(_, name)| Step::Field(name.clone()));
         let mut place = String::new();
         for step in self.path().into_iter().chain(last) {
             match step {
-                // Without quotes, an empty name would mean the whole document.
+                // Quote an empty name, because an empty path refers to the whole document.
                 Step::Field(name) if name.is_empty() => place.push_str("\"\""),
                 Step::Field(name) if place.is_empty() => place.push_str(&name),
                 Step::Field(name) => place.extend([".", &name]),
@@ -86,7 +86,7 @@ impl de::Error for Fault {
     }
 
     fn invalid_type(found: Unexpected, wanted: &dyn Expected) -> Self {
-        // A range does not help if the value is not a number.
+        // Omit the allowed range, which is not helpful when the value is not even a number.
         let wanted = wanted.to_string();
         let wanted = in_json(&wanted);
         let wanted = if wanted.starts_with("a whole number") { "a whole number" } else { wanted };
@@ -118,7 +118,7 @@ impl de::Error for Fault {
     }
 }
 
-/// "`a`", "`a` or `b`", "one of `a`, `b`, `c`".
+/// Formats a list of alternatives as "`a`", "`a` or `b`" or "one of `a`, `b`, `c`".
 pub(super) fn one_of(words: &[&str]) -> String {
     match words {
         [] => "absent".to_owned(),
@@ -128,7 +128,7 @@ pub(super) fn one_of(words: &[&str]) -> String {
     }
 }
 
-/// The JSON name of the type that was found.
+/// Describes the type of an unexpected value in JSON terms.
 pub(super) fn sort(found: Unexpected) -> &'static str {
     match found {
         Unexpected::Bool(_) => "true or false",
@@ -142,7 +142,7 @@ pub(super) fn sort(found: Unexpected) -> &'static str {
     }
 }
 
-/// Replaces Serde's names of types by those of JSON.
+/// Translates Serde's description of an expected type into JSON terms.
 fn in_json(wanted: &str) -> &str {
     match wanted {
         "a sequence" => "a list",

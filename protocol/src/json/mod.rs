@@ -1,8 +1,9 @@
-//! Reads what people send, and reports every error at once.
+//! Deserialises user-supplied JSON, reporting all errors at once.
 //!
-//! Serde stops at the first error. So a document is read as a tree ([`node`]). A value with an
-//! error is removed, or replaced by a valid one, and the document is read again. If a repair is
-//! impossible, reading ends with the errors so far.
+//! Serde stops at the first error, so the document is first parsed into a tree ([`node`]). After
+//! each error, the offending value is removed or replaced with a valid placeholder, and
+//! deserialisation is retried. If the tree cannot be repaired, the errors found so far are
+//! returned.
 
 mod fault;
 mod node;
@@ -19,14 +20,15 @@ use reader::Reader;
 use serde::de::DeserializeOwned;
 pub use trimmed::{Texts, trimmed};
 
-/// Errors that are reported about one document.
+/// Maximum number of errors reported per document.
 const FAULTS: usize = 32;
-/// How often a document is read to find its errors. One error can need several repairs.
+/// Maximum number of deserialisation attempts per document. A single error can take several
+/// attempts to repair.
 const READS: usize = 200;
-/// Bytes that are read to find them, so a large document is read less often.
+/// Maximum bytes processed across all attempts, so that large documents are retried fewer times.
 const BYTES_READ: usize = 32 * 1024 * 1024;
 
-/// A JSON document that has no type yet.
+/// A parsed JSON document that has not yet been deserialised into a type.
 #[derive(Debug, Clone)]
 pub struct Document {
     node: Node,
@@ -34,37 +36,41 @@ pub struct Document {
     bytes: usize,
 }
 
-/// A value, and the errors of its document. If there are errors, parts of the value are made up,
-/// and it only serves to find more errors.
+/// A deserialised value and the errors found in its document.
+///
+/// If there are errors, the value contains placeholders and must only be used for further
+/// validation.
 #[derive(Debug)]
 pub struct Draft<T> {
     pub value: T,
     pub problems: Vec<FieldProblem>,
 }
 
-/// Reads JSON as a `T`.
+/// Deserialises JSON into a `T`, returning all errors on failure.
 pub fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, Vec<FieldProblem>> {
     let draft = Document::parse(json).map_err(|problem| vec![problem])?.draft()?;
     if draft.problems.is_empty() { Ok(draft.value) } else { Err(draft.problems) }
 }
 
 impl Document {
-    /// Parses JSON. Skips a byte order mark.
+    /// Parses JSON, ignoring a leading byte order mark.
     pub fn parse(json: &[u8]) -> Result<Self, FieldProblem> {
         let json = json.strip_prefix(b"\xef\xbb\xbf").unwrap_or(json);
         if json.trim_ascii().is_empty() {
             return Err(FieldProblem::new("", "must be JSON; it is empty"));
         }
+
         let problem = |rule: String| FieldProblem::new("", rule);
         if std::str::from_utf8(json).is_err() || json.contains(&0) {
             return Err(problem("must be JSON in UTF-8; it is in another encoding".to_owned()));
         }
+
         let node = serde_json::from_slice(json)
             .map_err(|error| problem(format!("must be JSON: {error}")))?;
         Ok(Self { node, is_text: false, bytes: json.len() })
     }
 
-    /// Makes a document of the parameters of a query string, which are all text.
+    /// Creates a document from query string parameters, whose values are all strings.
     pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self {
         let mut bytes = 0;
         let fields = pairs.into_iter().map(|(name, text)| {
@@ -79,7 +85,8 @@ impl Document {
         self.node.take(field).map(|node| Self { node, ..*self })
     }
 
-    /// Moves a text for which `is_other` is true to another field of the section, and leaves null.
+    /// Within `section`, moves a string that satisfies `should_move` to another field, leaving null
+    /// in its place.
     pub fn move_text(
         &mut self,
         section: &str,
@@ -99,7 +106,8 @@ impl Document {
         }
     }
 
-    /// Gives `field` a text if it has no value and the field `condition.0` has the text `condition.1`.
+    /// Sets `field` to `text` if it is absent or null, provided that the document matches
+    /// `condition`, a `(field, value)` pair.
     pub fn default_to(&mut self, (field, text): (&str, &str), condition: (&str, &str)) {
         let path = |name: &str| [Step::Field(name.to_owned())];
         let holds = matches!(self.node.at(&path(condition.0)), Some(Node::Text(it)) if it.trim().eq_ignore_ascii_case(condition.1));
@@ -111,7 +119,7 @@ impl Document {
         }
     }
 
-    /// Reads a `T`, and the errors of the document.
+    /// Deserialises the document into a `T`, collecting errors along the way.
     pub fn draft<T: DeserializeOwned>(mut self) -> Result<Draft<T>, Vec<FieldProblem>> {
         let mut named: Vec<Vec<Step>> = Vec::new();
         let mut problems = Vec::new();
@@ -120,12 +128,14 @@ impl Document {
                 Ok(value) => return Ok(Draft { value, problems }),
                 Err(fault) => fault,
             };
+
             let mut path = fault.path();
             if fault.field.is_none() && self.node.drop_null(&path) {
                 continue;
             }
             path.extend(fault.field.iter().map(|(_, name)| Step::Field(name.clone())));
-            // Skip errors that an earlier error or its repair causes.
+
+            // Don't report errors caused by an earlier error or by its repair.
             let is_known = |known: &Vec<Step>| path.starts_with(known) || known.starts_with(&path);
             if !named.iter().any(is_known) {
                 problems.push(fault.problem());
@@ -139,8 +149,8 @@ impl Document {
     }
 }
 
-/// Changes the document so that it can be read despite `fault`. Returns false if that is
-/// impossible.
+/// Modifies the document so that deserialisation can get past `error`. Returns `false` if that is
+/// not possible.
 fn repair(document: &mut Node, fault: &Fault) -> bool {
     let mut path = fault.path();
     if let Some((kind, name)) = &fault.field {
@@ -159,11 +169,12 @@ fn repair(document: &mut Node, fault: &Fault) -> bool {
         }
         return true;
     }
+
     loop {
         let Some((last, around)) = path.split_last() else { return false };
         match document.at(&path) {
             Some(Node::Hole(sample)) if reader::has_next(*sample) => *sample += 1,
-            // No sample fits, so the parent is replaced.
+            // No placeholder value is valid here, so repair the parent instead.
             Some(Node::Hole(_)) | None => {
                 path.pop();
                 continue;
@@ -180,25 +191,26 @@ fn repair(document: &mut Node, fault: &Fault) -> bool {
 }
 
 impl<T> Draft<T> {
-    /// Converts the value, and keeps the errors.
+    /// Maps the value, preserving the errors.
     pub fn map<U>(self, make: impl FnOnce(T) -> U) -> Draft<U> {
         Draft { value: make(self.value), problems: self.problems }
     }
 
-    /// Returns the value if there is no error, neither in the document nor in `broken`.
+    /// Returns the value if there are no deserialisation errors and `validation_errors` is empty.
     pub fn judge(self, broken: Vec<FieldProblem>) -> Result<T, Vec<FieldProblem>> {
         let problems = joined(self.problems, broken);
         if problems.is_empty() { Ok(self.value) } else { Err(problems) }
     }
 }
 
-/// Adds those problems of `more` whose field has no problem yet.
+/// Appends `additional` to `problems`, skipping fields that already have a problem.
 pub fn joined(mut problems: Vec<FieldProblem>, more: Vec<FieldProblem>) -> Vec<FieldProblem> {
     let is_within = |field: &str, around: &str| {
         field
             .strip_prefix(around)
             .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     };
+
     let known: Vec<String> = problems.iter().map(|problem| problem.field.clone()).collect();
     let is_news = |problem: &FieldProblem| {
         !known
@@ -329,12 +341,15 @@ mod tests {
             limit: Option<i64>,
             active: Option<bool>,
         }
+
         let read = |pairs: &[(&str, &str)]| {
             let pairs = pairs.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned()));
             Document::of_texts(pairs).draft::<Query>().expect("a draft")
         };
+
         let good = read(&[("limit", "5"), ("active", "true")]);
         assert_eq!((good.value.limit, good.value.active), (Some(5), Some(true)));
+
         let bad = read(&[("limit", "abc"), ("active", "yes"), ("page", "2")]);
         let problems: Vec<_> = bad.problems.iter().map(ToString::to_string).collect();
         assert_eq!(

@@ -1,4 +1,4 @@
-//! A JSON document as a tree. It keeps the order of fields, and can be repaired.
+//! A JSON tree that preserves field order and can be repaired in place.
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Number;
@@ -11,14 +11,14 @@ pub(super) enum Node {
     Number(Number),
     Text(String),
     List(Vec<Self>),
-    /// Fields in the order of the text. Names may repeat.
+    /// An object's fields in source order, including duplicates.
     Object(Vec<(String, Self)>),
-    /// Replaces a value with an error. It is read as any type. If text is needed, it is the sample
-    /// with this number.
+    /// Stands in for an invalid value and deserialises as any type. The index selects the entry of
+    /// `PLACEHOLDER_STRINGS` to use where a string is expected.
     Hole(usize),
 }
 
-/// One step of the path to a value.
+/// One segment of the path to a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Step {
     Field(String),
@@ -26,7 +26,7 @@ pub(super) enum Step {
 }
 
 impl Node {
-    /// The value at the end of `path`.
+    /// Returns the value at `path`.
     pub(super) fn at(&mut self, path: &[Step]) -> Option<&mut Self> {
         path.iter().try_fold(self, |node, step| match (node, step) {
             (Self::Object(fields), Step::Field(name)) => {
@@ -37,7 +37,8 @@ impl Node {
         })
     }
 
-    /// Removes the field at `path` if it is null, which means the same as an absent field.
+    /// Removes the field at `path` if it is null, because null is treated as absent. Returns `true`
+    /// if it was removed.
     pub(super) fn drop_null(&mut self, path: &[Step]) -> bool {
         let Some((Step::Field(name), around)) = path.split_last() else { return false };
         let is_null = matches!(self.at(path), Some(Self::Null));

@@ -1,8 +1,8 @@
-//! Reads types from a [`Node`], and reports where an error is.
+//! A lenient deserialiser for [`Node`] trees that tracks the path to each error.
 //!
-//! It accepts what people mean. Words of a fixed set may be in any case: `get` is `GET`. A single
-//! value is a list of one. `"3"` is a number where a number is needed. But an object must be an
-//! object: derived code would also accept a list, with fields in the order of the source code.
+//! Enum variants are case-insensitive (`get` matches `GET`), a single value is accepted as a
+//! one-element list, and `"3"` is accepted as a number. Structs must be objects, however: derived
+//! implementations would otherwise also accept a list of fields in declaration order.
 
 use super::fault::{Fault, one_of, sort};
 use super::node::{Node, Step};
@@ -14,14 +14,14 @@ use serde::de::{
 use serde::forward_to_deserialize_any;
 use std::slice::from_ref;
 
-/// Texts that a [`Node::Hole`] is read as, one after the other until one is valid.
+/// Strings to try for a [`Node::Placeholder`], in order, until one deserialises successfully.
 const SAMPLES: [&str; 5] =
     ["", "a", "1s", "2000-01-01T00:00:00Z", "00000000-0000-0000-0000-000000000000"];
 
-/// A variant that may be written as its value alone.
+/// The enum variant that can be abbreviated to a bare number.
 const COUNT: &str = "count";
 
-/// Whether there is another sample after `sample`.
+/// Returns `true` if there is another placeholder string to try after `index`.
 pub(super) fn has_next(sample: usize) -> bool {
     sample + 1 < SAMPLES.len()
 }
@@ -29,7 +29,7 @@ pub(super) fn has_next(sample: usize) -> bool {
 #[derive(Clone, Copy)]
 pub(super) struct Reader<'de> {
     pub(super) node: &'de Node,
-    /// Whether all values were sent as text, as in a query string.
+    /// Whether the input is a query string, in which all values are strings.
     pub(super) is_text: bool,
 }
 
@@ -51,7 +51,7 @@ impl<'de> Reader<'de> {
         }
     }
 
-    /// Reads a whole number. It may be written `3.0`, or as text in a query string.
+    /// Deserialises an integer, also accepting forms such as `3.0` and `"3"`.
     fn whole<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
         let text = match self.node {
             Node::Hole(_) => return visitor.visit_u64(1),
@@ -181,6 +181,7 @@ impl<'de> Deserializer<'de> for Reader<'de> {
                 return Err(Fault::new(format!("must be {}, not {found}", one_of(known))));
             }
         };
+
         let plain = |word: &str| word.trim().replace(['-', ' '], "_").to_ascii_lowercase();
         let word = known.iter().find(|known| plain(known) == plain(word)).copied();
         let word = word.ok_or_else(|| Fault::new(format!("must be {}", one_of(known))))?;
@@ -242,7 +243,7 @@ impl<'de> MapAccess<'de> for Fields<'de> {
     }
 }
 
-/// A word of a fixed set, and its value if it has one.
+/// An enum variant's name and optional payload.
 struct Choice<'de> {
     word: &'static str,
     value: Option<Reader<'de>>,

@@ -1,8 +1,8 @@
-//! Removes the spaces around names and addresses.
+//! Trims whitespace from names and addresses during deserialisation.
 
 use serde::de::{Deserialize, Deserializer};
 
-/// Reads a text, or a list of texts, without the spaces around each.
+/// Deserialises a string or list of strings, trimming whitespace from each.
 pub fn trimmed<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
     T: Texts + Deserialize<'de>,
@@ -11,9 +11,9 @@ where
     T::deserialize(deserializer).map(|texts| texts.each(|text| text.trim().to_owned()))
 }
 
-/// One text, or several.
+/// A string, or a container of strings, that can be transformed.
 pub trait Texts {
-    /// Changes each text.
+    /// Applies `f` to every string.
     fn each(self, change: impl Fn(String) -> String) -> Self;
 }
 

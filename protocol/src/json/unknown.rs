@@ -1,6 +1,7 @@
-//! Suggests a known field for an unknown one.
+//! "Did you mean" suggestions for unknown fields.
 
-/// Names in other products, each with its field here. A suggestion must begin with a known field.
+/// Maps field names used by other products to ours. A suggestion is only offered if its first
+/// segment is a known field.
 const SYNONYMS: [(&str, &str); 19] = [
     ("type", "kind"),
     ("host", "target"),
@@ -22,15 +23,17 @@ const SYNONYMS: [(&str, &str); 19] = [
     ("code", "status"),
     ("q", "text"),
 ];
-/// How many known fields the error lists if none is similar.
+/// Maximum number of known fields to list when there is no close match.
 const LISTED: usize = 40;
 
-/// The rule for the field `name`, which is not one of the fields `known`.
+/// Returns the error message for the unknown field `name`, suggesting an alternative from `known`
+/// if possible.
 pub(super) fn rule(name: &str, known: &[&str]) -> String {
     const UNKNOWN: &str = "is not a known field";
     let sent = plain(name);
     let is_here = |hint: &str| known.contains(&hint.split('.').next().unwrap_or(hint));
     let synonym = SYNONYMS.iter().find(|(other, hint)| *other == sent && is_here(hint));
+
     match synonym.map(|(_, hint)| *hint).or_else(|| nearest(name, known)) {
         Some(hint) => format!("{UNKNOWN}; did you mean `{hint}`?"),
         None if (1..=LISTED).contains(&known.len()) => {
@@ -40,12 +43,13 @@ pub(super) fn rule(name: &str, known: &[&str]) -> String {
     }
 }
 
-/// The word of `known` that `name` is probably meant to be.
+/// Returns the entry in `known` that `name` is most likely a misspelling of.
 pub(crate) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let sent = plain(name);
     let distances = known.iter().map(|it| (strsim::damerau_levenshtein(&plain(it), &sent), *it));
     let (distance, word) = distances.min()?;
-    // Two changes turn a short word into another word.
+    // Scale the tolerance with length, because two edits can turn a short word into an unrelated
+    // one.
     (distance <= (word.len() / 4).clamp(1, 3)).then_some(word)
 }
 

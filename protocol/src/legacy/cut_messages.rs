@@ -1,23 +1,25 @@
-//! Redacts messages of agents without `REDACTION_CAPABILITY`.
+//! Redacts messages from agents that lack `REDACTION_CAPABILITY`.
 //!
-//! These agents cut a text before they search it, and so miss the beginning of a long secret. The
-//! control plane never learns the values that a flow takes. So it goes by the form of the message:
+//! These agents truncate text before searching it for secrets, so the start of a long secret can
+//! leak. The control plane never sees the values that a flow extracts, so it redacts based on the
+//! message format:
 //!
-//! | message | loses |
+//! | Message | Redacted content |
 //! |---|---|
-//! | of an assertion in a flow | each value that is cut, or whose name says that it is secret |
-//! | with the words of a server after a login | these words, if they are cut |
+//! | Failed assertion in a flow | Each value that is truncated or has a sensitive name |
+//! | Server reply after a login | The reply, if truncated |
 
 use super::replace_values;
 use crate::redaction::fields::{MARKER, names};
 use crate::redaction::{ELLIPSIS, ShownValue};
 
-/// Come before the words of a server.
+/// Phrases that introduce a server's reply in an agent's message.
 const WORDS: [&str; 2] = [" refuses the login: ", " answered: "];
-/// Words of this length may be cut: agents keep 200 characters, and trim them.
+/// Length at which a reply may have been truncated. Agents keep 200 characters and then trim
+/// whitespace.
 const CUT_WORDS_CHARS: usize = 190;
 
-/// The message without what may be a secret; `None` if it has nothing of that kind.
+/// Returns `message` with possible secrets redacted, or `None` if nothing needs redacting.
 pub fn redact_cut_message(message: &str) -> Option<String> {
     flow(message).or_else(|| login(message)).filter(|shown| shown != message)
 }

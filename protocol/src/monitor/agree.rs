@@ -1,25 +1,26 @@
-//! `agree`: what every region must see alike. The control plane compares what the agents report.
+//! The `agree` option, which requires parts of the response to be identical in all regions. The
+//! control plane compares the values that agents report.
 
 use super::{Kind, MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 
-/// Something that every region must see alike.
+/// A property of the response that must be identical in all regions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum Aspect {
-    /// The answers of a name server.
+    /// The DNS answers.
     Answers,
-    /// The server's own certificate.
+    /// The server's leaf certificate.
     Certificate,
-    /// The body, byte by byte.
+    /// The response body, compared byte for byte.
     Body,
-    /// The version of HTTP.
+    /// The HTTP version.
     HttpVersion,
 }
 
 impl Aspect {
-    /// Whether the monitor's kind reports this. The error names the kinds that do.
+    /// Checks that the monitor's kind reports this aspect. The error message says which kinds do.
     fn seen_by(self, spec: &MonitorSpec) -> Result<(), &'static str> {
         let (is_seen, rule) = match self {
             Self::Answers => (spec.kind == Kind::Dns, "needs kind dns"),

@@ -1,6 +1,7 @@
-//! Sections `expect` and `warn`: hard limits and soft limits for what a check sees.
+//! The `expect` and `warn` sections, which set failure and warning thresholds for check results.
 //!
-//! Each field applies to the kinds in its comment, or to all kinds, and is refused for others.
+//! A field applies to all monitor kinds unless its description says otherwise, in which case it is
+//! rejected for other kinds.
 
 use super::options::is_default;
 use super::share::Share;
@@ -9,75 +10,81 @@ use crate::duration::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What a check must see. Otherwise it fails.
+/// Conditions that a check must meet in order to pass.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Expect {
-    /// http: `"204"`, `"200-299"` or `"2xx"`; one of them, or a list.
+    /// Accepted HTTP status codes, such as `"204"`, `"200-299"` or `"2xx"`. Specify a single value
+    /// or a list. HTTP only.
     #[serde(deserialize_with = "status::ranges")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>, example = json!(["200-299"])))]
     pub status: Vec<StatusRange>,
-    /// The longest time that all phases together may take (icmp: the lookup and the mean round
-    /// trip).
+    /// Maximum response time, summed over all phases. For ICMP, this is the DNS lookup plus the
+    /// mean round-trip time.
     pub latency: Option<Span>,
-    /// http: the longest time from the start of the check to the first byte of the body.
+    /// Maximum time from the start of the check to the first byte of the body. HTTP only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first_byte: Option<Span>,
-    /// http: a substring of the answer's body.
+    /// A string that the response body must contain. HTTP only.
     pub body: Option<String>,
-    /// The leaf certificate must be good for at least this many days. A share such as `"25%"` is kept in
-    /// `certificate_share`.
+    /// Minimum number of days until the leaf certificate expires. A percentage such as `"25%"` is
+    /// also accepted, and is stored in `certificate_share`.
     pub certificate_days: Option<u32>,
-    /// The leaf certificate must be good for at least this share of its lifetime.
+    /// Minimum percentage of the leaf certificate's lifetime that must remain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_share: Option<Share>,
-    /// http: a text that the body must not contain.
+    /// A string that the response body must not contain. HTTP only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub body_without: Option<String>,
-    /// http: a regular expression that the body must match somewhere.
+    /// A regular expression that must match part of the response body. HTTP only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub body_regex: Option<String>,
-    /// http: headers by name, each with a regular expression for its value.
+    /// Required response headers, mapping each name to a regular expression for its value. HTTP
+    /// only.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// http: a JSON Schema that the body must satisfy.
+    /// A JSON Schema that the response body must satisfy. HTTP only.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
     pub schema: Option<serde_json::Value>,
-    /// The certificate, and every one that it depends on, must be good for at least this many days.
+    /// Minimum number of days until any certificate in the chain expires.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chain_days: Option<u32>,
-    /// The same as `chain_days`, as a share of the certificate's lifetime.
+    /// Minimum time until any certificate in the chain expires, as a percentage of the
+    /// certificate's lifetime.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chain_share: Option<Share>,
-    /// icmp: percent of requests that may get no answer, 0 to 99. By default one answer is enough.
+    /// Maximum packet loss in percent, from 0 to 99. By default, a single reply is enough. ICMP
+    /// only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub loss: Option<u8>,
-    /// icmp: how much round trips may vary, as the mean difference from one to the next.
+    /// Maximum jitter, measured as the mean difference between consecutive round-trip times. ICMP
+    /// only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jitter: Option<Span>,
-    /// dns: accepted response codes, such as `NOERROR` (the default) or `NXDOMAIN`.
+    /// Accepted response codes, such as `NOERROR` (the default) or `NXDOMAIN`. DNS only.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rcode: Vec<String>,
-    /// dns: data of records, as in a zone file, that must be among the answers.
+    /// Record data, in zone file format, that must appear in the answer section. DNS only.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub answers: Vec<String>,
-    /// dns: whether other answers are a failure.
+    /// Whether the check fails if the response contains records not listed in `answers`. DNS only.
     #[serde(skip_serializing_if = "is_default")]
     pub answers_only: bool,
-    /// dns: the shortest time to live that an answer may have.
+    /// Minimum TTL of each answer. DNS only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl: Option<Span>,
-    /// dns: whether the server must be authoritative (AA), or must not be.
+    /// The required value of the authoritative answer (AA) flag. DNS only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub authoritative: Option<bool>,
-    /// dns: data of records that must be in the authority section.
+    /// Record data that must appear in the authority section. DNS only.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub authority: Vec<String>,
 }
 
-/// Soft limits. A check that exceeds one is `degraded`. Fields as in [`Expect`].
+/// Warning thresholds. A check that exceeds any of them is `degraded`. The fields have the same
+/// meaning as in [`Expect`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]

@@ -1,4 +1,5 @@
-//! `policy.failure_rate`: which shares of failed checks make a monitor degraded and down.
+//! The `policy.failure_rate` option: the percentages of failed checks at which a monitor is
+//! degraded or down.
 
 use super::{Problems, Share};
 use serde::de::value::MapAccessDeserializer;
@@ -7,22 +8,23 @@ use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
 use std::ops::RangeInclusive;
 
-/// Smaller shares need more checks than a monitor remembers, and larger ones are whole outages.
+/// Allowed thresholds in percent. Detecting a lower rate needs more checks than a monitor retains,
+/// and a higher rate is effectively a full outage.
 const PERCENT: RangeInclusive<u8> = 5..=90;
 
-/// The rule for checks that fail now and then. `false` turns it off.
+/// Detection of intermittent failures. Set to `false` to disable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FailureRate(pub Option<FailureShares>);
 
-/// The shares of failed checks from which a monitor is degraded and down, 5% to 90%.
+/// The percentages of failed checks at which a monitor is degraded or down, from 5% to 90%.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FailureShares {
-    /// The default is 5%.
+    /// Failure rate at which the monitor is degraded. Defaults to 5%.
     #[serde(deserialize_with = "share")]
     pub degraded: Share,
-    /// The default is 50%.
+    /// Failure rate at which the monitor is down. Defaults to 50%.
     #[serde(deserialize_with = "share")]
     pub down: Share,
 }

@@ -1,4 +1,4 @@
-//! Which host a check contacts. Monitors are limited and grouped by it.
+//! Determines the host that a check connects to, which is used to limit and group monitors.
 
 use super::{Kind, MonitorSpec};
 use crate::egress::{parse_endpoint, parse_proxy, parse_url};
@@ -6,15 +6,17 @@ use crate::probes::websocket::as_http;
 use url::Position;
 
 impl MonitorSpec {
-    /// The host that a check opens connections to, as far as the specification says. A proxy comes
-    /// before the target, a given address before a name, and a name server before the name to look
-    /// up.
+    /// Returns the host that checks connect to, as far as the specification determines it.
+    ///
+    /// A proxy takes precedence over the target, a configured IP address over a host name, and a
+    /// DNS server over the name being queried.
     pub fn asked_host(&self) -> String {
         if let Some(proxy) = self.http.proxy.as_deref().and_then(|text| parse_proxy(text).ok())
             && let Some(host) = proxy.url.host_str()
         {
             return host.to_owned();
         }
+
         let asked = match (self.kind, &self.dns.server) {
             (Kind::Dns, Some(server)) => server,
             (Kind::Dns, None) => return self.target.clone(),
@@ -23,6 +25,7 @@ impl MonitorSpec {
         if let Some(address) = self.network.addresses.first() {
             return address.to_string();
         }
+
         let asked = &as_http(asked);
         let url = parse_url(asked).or_else(|_| parse_endpoint(asked).map(|endpoint| endpoint.url));
         match url.as_ref().ok().and_then(|url| url.host_str()) {
@@ -31,7 +34,7 @@ impl MonitorSpec {
         }
     }
 
-    /// Host and port of the first server that its checks get tokens from.
+    /// Returns the host and port of the monitor's first OAuth 2.0 token endpoint.
     pub fn token_server(&self) -> Option<String> {
         let url = parse_url(&self.oauth2_clients().next()?.token_url).ok()?;
         Some(url[Position::BeforeHost..Position::AfterPort].to_owned())
@@ -49,6 +52,7 @@ mod tests {
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a good monitor");
             spec.asked_host()
         };
+
         for spec in [
             r#""target": "https://Example.com:8443/a""#,
             r#""target": "http://example.com/b?c=d""#,
@@ -58,6 +62,7 @@ mod tests {
         ] {
             assert_eq!(host(spec), "example.com", "{spec}");
         }
+
         for spec in [
             r#""target": "https://a.test/", "network": {"addresses": ["192.0.2.1"]}"#,
             r#""target": "https://b.test/", "http": {"proxy": "http://192.0.2.1:3128"}"#,
@@ -66,6 +71,7 @@ mod tests {
         ] {
             assert_eq!(host(spec), "192.0.2.1", "{spec}");
         }
+
         let asks_the_system = host(r#""kind": "dns", "target": "_sip._tcp.example.com""#);
         assert_eq!(asks_the_system, "_sip._tcp.example.com");
     }

@@ -1,11 +1,12 @@
-//! Step 1 of ARCHITECTURE.md, the monitor: what people want to have checked.
+//! Monitor specifications, which describe what to check (step 1 in ARCHITECTURE.md).
 //!
-//! The REST API, YAML files, the console and the agents use the same schema. Unknown fields are
-//! always refused, because a misspelt `timeuot` must not silently mean the default. [`crate::json`]
-//! checks types, and [`MonitorSpec::check`] checks meaning. Both report every error at once.
+//! The REST API, YAML files, the console and the agents share this schema. Unknown fields are
+//! always rejected, so that a typo such as `timeuot` cannot silently fall back to the default.
+//! [`crate::json`] validates types and [`MonitorSpec::check`] validates semantics. Both report all
+//! errors at once.
 //!
-//! The fields of all monitors are here. Each kind has its own file in [`crate::probes`], which says
-//! how to add one.
+//! This module defines the fields common to all monitors. Each kind has its own file in
+//! [`crate::probes`], which also explains how to add a kind.
 
 mod agree;
 pub(crate) mod check;
@@ -55,30 +56,32 @@ pub use status::StatusRange;
 pub(crate) use status::ranges as status_ranges;
 pub use trace::{sends_traceparent, trace_link};
 
-/// A monitor as people write it. Every field but `name` and `target` has a default.
+/// A monitor's configuration. Only `name` and `target` are required.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorSpec {
-    /// Unique in the organisation: `a-z 0-9 -`, at most 63 characters.
+    /// A name that is unique within the organisation. Up to 63 lower-case letters, digits and
+    /// hyphens.
     #[serde(deserialize_with = "slugs")]
     pub name: String,
-    /// Free text that people see in place of the name: one line of at most 120 characters.
+    /// A display name shown instead of `name`. A single line of up to 120 characters.
     #[serde(default, deserialize_with = "optional_line", skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     #[serde(default)]
     pub kind: Kind,
-    /// URL, `host:port` or name, depending on the kind.
+    /// The URL, `host:port` or domain name to check, depending on the kind.
     #[serde(alias = "url", deserialize_with = "trimmed")]
     pub target: String,
-    /// 1s to 24h, or to 366d for a heartbeat. A number without a unit means seconds.
+    /// Time between checks, from 1s to 24h (366d for heartbeat monitors). A number without a unit
+    /// means seconds.
     #[serde(default = "default_interval", deserialize_with = "seconds")]
     pub interval: Span,
-    /// At most the interval. The default is 10s, or the interval if that is shorter. A number
-    /// without a unit means seconds.
+    /// Timeout for each check, which must not exceed the interval. Defaults to 10s or the interval,
+    /// whichever is shorter. A number without a unit means seconds.
     #[serde(default, deserialize_with = "some_seconds")]
     pub timeout: Option<Span>,
-    /// Names of regions, or `["*"]`.
+    /// The regions to check from, or `["*"]` for all regions.
     #[serde(default = "every_region", deserialize_with = "slugs")]
     pub regions: Vec<String>,
     #[serde(default)]
@@ -115,59 +118,60 @@ pub struct MonitorSpec {
     pub expect: Expect,
     #[serde(default)]
     pub warn: Warn,
-    /// CEL expressions, each of which must be true. `protocol::expression` lists what they can
-    /// read.
+    /// CEL expressions that must all be true for a check to pass. The assertions reference lists
+    /// the available variables.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub assert: Vec<String>,
-    /// http, flow: numbers to keep from each answer, by name. Each is an expression such as
-    /// `response.json().waiting`.
+    /// Numeric values to record from each response, keyed by name. Each is an expression such as
+    /// `response.json().waiting`. For `http` and `flow` monitors.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub measure: BTreeMap<String, String>,
-    /// What every region must see alike. A difference is `degraded`.
+    /// Properties of the response that must be identical in all regions. A mismatch makes the
+    /// monitor `degraded`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub agree: Vec<Aspect>,
-    /// Expects the target to fail: a failure counts as a success, and a success as a failure.
+    /// Inverts the result, so that a failure counts as a success and a success as a failure.
     #[serde(default)]
     pub invert: bool,
     #[serde(default)]
     pub policy: Policy,
-    /// Channels by name; empty means the organisation's default channels.
+    /// Names of the channels to notify. If empty, the organisation's default channels are used.
     #[serde(default, deserialize_with = "slugs")]
     pub notify: Vec<String>,
-    /// Monitors by name that this one needs. While one of them is down, notifications about this
-    /// one are suppressed.
+    /// Names of the monitors that this monitor depends on. Its notifications are suppressed while
+    /// any of them is down.
     #[serde(default, deserialize_with = "slugs", skip_serializing_if = "Vec::is_empty")]
     pub depends_on: Vec<String>,
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
-    /// A link that every notification shows: what to do when this monitor fails.
+    /// A link to instructions for handling a failure. It is included in every notification.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runbook: Option<String>,
-    /// http, flow, grpc, websocket: sends the header `traceparent`, so that the target's spans
-    /// join the trace of the check.
+    /// Sends a `traceparent` header, so that the target's spans join the check's trace. For `http`,
+    /// `flow`, `grpc` and `websocket` monitors.
     #[serde(default, skip_serializing_if = "is_default")]
     pub trace: bool,
-    /// The page of a trace, such as `https://jaeger.example.com/trace/{trace_id}`.
+    /// URL template for viewing a trace, such as `https://jaeger.example.com/trace/{trace_id}`.
     #[serde(default, deserialize_with = "optional_line", skip_serializing_if = "Option::is_none")]
     pub trace_url: Option<String>,
     #[serde(default = "yes")]
     pub enabled: bool,
 }
 
-/// Fields that only the control plane reads. They are removed, because released agents refuse
-/// fields that they do not know.
+/// Fields used only by the control plane. They are stripped from the specifications sent to agents,
+/// because released agents reject unknown fields.
 const NOT_FOR_AGENTS: [&str; 5] = ["runbook", "agree", "title", "trace", "trace_url"];
-/// The same for the fields of `policy`.
+/// Fields of `policy` that are used only by the control plane and are not sent to agents.
 const POLICY_NOT_FOR_AGENTS: [&str; 2] = ["notify_after", "failure_rate"];
 
-/// Prepares the document of a monitor for reading, where one field depends on another.
+/// Applies cross-field defaults and rewrites to a monitor document before it is deserialised.
 pub fn normalise(document: &mut Document) {
     share::sort_shares(document);
-    // Registries refuse the usual interval.
+    // Domain registries reject queries at the normal default interval.
     document.default_to(("interval", "1h"), ("kind", "domain"));
 }
 
-/// Returns a specification's JSON as agents get it.
+/// Converts a specification's JSON to the form sent to agents.
 pub fn for_agents(json: String) -> String {
     if !NOT_FOR_AGENTS.iter().chain(&POLICY_NOT_FOR_AGENTS).any(|field| json.contains(field)) {
         return json;
@@ -175,10 +179,13 @@ pub fn for_agents(json: String) -> String {
     let Ok(serde_json::Value::Object(mut fields)) = serde_json::from_str(&json) else {
         return json;
     };
-    // To compare bodies, agents must report their hashes ([`MonitorSpec::needs`]).
+
+    // Keep `agree: ["body"]`, which tells agents to report the body hashes needed for comparison
+    // (see [`MonitorSpec::required_capabilities`]).
     let body = serde_json::json!("body");
     let hashes =
         fields.get("agree").and_then(|agree| agree.as_array()?.contains(&body).then_some(()));
+
     fields.retain(|name, _| !NOT_FOR_AGENTS.contains(&name.as_str()));
     if let Some(serde_json::Value::Object(policy)) = fields.get_mut("policy") {
         policy.retain(|name, _| !POLICY_NOT_FOR_AGENTS.contains(&name.as_str()));
@@ -189,25 +196,26 @@ pub fn for_agents(json: String) -> String {
     serde_json::Value::Object(fields).to_string()
 }
 
-/// How observations become a verdict.
+/// The rules that turn check results into a verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Policy {
     #[serde(deserialize_with = "quorum")]
     pub quorum: Quorum,
-    /// Failures in a row that make a region `down`.
+    /// Number of consecutive failures after which a region is `down`.
     pub fail_after: u32,
-    /// Successes in a row that make it `up` again.
+    /// Number of consecutive successes after which a region is `up` again.
     pub recover_after: u32,
-    /// After this time without a result, a region has no data. The default is three intervals, at
-    /// least 90 s.
+    /// Time without a result after which a region is considered to have no data. Defaults to three
+    /// intervals or 90s, whichever is longer.
     pub stale_after: Option<Span>,
-    /// Whether regions make extra checks: after a first failure, while failures are scattered, and
-    /// while the monitor is down.
+    /// Whether to run extra confirmation checks after the first failure, during intermittent
+    /// failures and while the monitor is down.
     pub confirm: bool,
     pub flap: Flap,
-    /// Nobody is notified of an incident that is shorter than this. It still counts for uptime.
+    /// Minimum incident duration before a notification is sent. Shorter incidents still count
+    /// against uptime.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub notify_after: Option<Span>,
     #[serde(skip_serializing_if = "is_default")]
@@ -215,13 +223,13 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// `notify_after` in ms, or 0.
+    /// Returns `notify_after` in milliseconds, or 0 if it is not set.
     pub fn notify_after_ms(&self) -> i64 {
         self.notify_after.map_or(0, |span| i64::try_from(span.as_millis()).unwrap_or(i64::MAX))
     }
 }
 
-/// Reads an empty text as none.
+/// Deserialises a trimmed string, treating an empty string as `None`.
 fn optional_line<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     let line: Option<String> = trimmed(deserializer)?;
     Ok(line.filter(|line| !line.is_empty()))
@@ -232,37 +240,38 @@ fn quorum<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quorum, D::Error
     Quorum::deserialize(deserializer).map_err(|_| D::Error::custom(RULE))
 }
 
-/// When an incident that keeps coming back is treated as one incident.
+/// Flap detection, which treats a repeatedly recurring failure as a single incident.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Flap {
-    /// Openings and resolutions within `within` that make the incident flapping: 2 to 32, or 0 for
-    /// never.
+    /// Number of times an incident must open or resolve during the `within` window to be considered
+    /// flapping. From 2 to 32, or 0 to disable.
     pub changes: u32,
-    /// 1m to 24h.
+    /// The flap detection window, from 1m to 24h.
     pub within: Span,
-    /// How long the monitor must then be healthy before the incident resolves; 1s to 24h.
+    /// How long a flapping monitor must stay healthy before its incident resolves, from 1s to 24h.
     pub settle: Span,
 }
 
-/// How many of the monitor's regions must fail before it is down.
+/// The number of regions that must fail for the monitor to be down.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum Quorum {
     Any,
-    /// More than half.
+    /// More than half of the regions.
     #[default]
     Majority,
     All,
-    /// `{ count: 2 }`.
+    /// A fixed number of regions, written as `{ count: 2 }`.
     Count(u32),
 }
 
 impl Quorum {
-    /// The number of failing regions that is needed, out of `regions`: at least 1. A count is
-    /// never lowered, so it may be more than `regions`.
+    /// Returns how many of `regions` must fail to reach the quorum.
+    ///
+    /// The result is at least 1. A fixed count is not capped, so it may exceed `regions`.
     pub fn votes(self, regions: u32) -> u32 {
         let wanted = match self {
             Self::Any => 1,
@@ -275,7 +284,7 @@ impl Quorum {
 }
 
 impl MonitorSpec {
-    /// A monitor of the kind `http` with all defaults.
+    /// Creates an HTTP monitor with default settings.
     pub fn http(name: &str, target: &str) -> Self {
         Self {
             name: name.to_owned(),
@@ -317,12 +326,12 @@ impl MonitorSpec {
         }
     }
 
-    /// Returns every broken rule. The specification is valid if there is none.
+    /// Validates the specification and returns all errors. An empty list means that it is valid.
     pub fn check(&self) -> Vec<FieldProblem> {
         check::check(self)
     }
 
-    /// Reads and checks JSON, and reports every error.
+    /// Parses and validates a specification, returning all errors on failure.
     pub fn from_json(json: &[u8]) -> Result<Self, Vec<FieldProblem>> {
         let mut document = Document::parse(json).map_err(|problem| vec![problem])?;
         normalise(&mut document);
@@ -331,8 +340,8 @@ impl MonitorSpec {
         if problems.is_empty() { Ok(draft.value) } else { Err(problems) }
     }
 
-    /// Adds the rules that the specification breaks to the `problems` of reading it. Omits rules
-    /// about fields that could not be read.
+    /// Validates the specification and appends any errors to the deserialisation errors in
+    /// `problems`. Errors involving fields that failed to deserialise are omitted.
     pub fn check_with(&self, problems: Vec<FieldProblem>) -> Vec<FieldProblem> {
         let broken = self.check();
         let rests_on_known = |problem: &FieldProblem| !check::rests_on(&problem.field, &problems);
@@ -340,24 +349,24 @@ impl MonitorSpec {
         json::joined(problems, broken)
     }
 
-    /// The timeout, or its default.
+    /// Returns the configured timeout, or the default if none is set.
     pub fn timeout(&self) -> Span {
         self.timeout.unwrap_or_else(|| DEFAULT_TIMEOUT.min(self.interval))
     }
 
-    /// How long one check may take, with the wait for tokens and the clean-up of a flow.
+    /// Returns the maximum duration of a check, including token requests and flow clean-up.
     pub fn longest_check(&self) -> Duration {
         let cleans_up = self.flow.steps.iter().any(|step| step.cleanup);
         let has_extra = cleans_up || self.oauth2_clients().next().is_some();
         self.timeout().0 + if has_extra { EXTRA_TIME } else { Duration::ZERO }
     }
 
-    /// The credentials of the monitor and of its steps.
+    /// Returns the credentials used by the monitor and its flow steps.
     pub fn credentials(&self) -> impl Iterator<Item = &Auth> {
         self.http.auth.iter().chain(self.flow.steps.iter().filter_map(|step| step.auth.as_ref()))
     }
 
-    /// Those of its credentials that need a token server.
+    /// Returns the OAuth 2.0 client credentials used by the monitor and its flow steps.
     pub fn oauth2_clients(&self) -> impl Iterator<Item = &Oauth2> {
         self.credentials().filter_map(|auth| match auth {
             Auth::Oauth2(client) => Some(client),
@@ -365,27 +374,29 @@ impl MonitorSpec {
         })
     }
 
-    /// Whether its results have the time to the first byte of the body.
+    /// Returns `true` if results include the time to the first byte of the body.
     pub fn measures_first_byte(&self) -> bool {
         self.http.stream || self.expect.first_byte.or(self.warn.first_byte).is_some()
     }
 
-    /// Whether certificates must be valid.
+    /// Returns `true` if certificate verification is enabled.
     pub fn verifies(&self) -> bool {
         self.http.verify && self.tls.verify
     }
 
-    /// How old a region's newest result may be before the region has no data.
+    /// Returns the maximum age of a region's latest result before the region is considered to have
+    /// no data.
     pub fn stale_after(&self) -> Span {
         self.policy.stale_after.unwrap_or_else(|| Span(self.interval.0 * 3).max(STALE_AFTER_MIN))
     }
 
-    /// Whether `other` checks the same target in the same way, so that a region can check both.
+    /// Returns `true` if `other` has the same kind and target, so any region that can check one can
+    /// check both.
     pub fn has_target_of(&self, other: &Self) -> bool {
         (self.kind, &self.target) == (other.kind, &other.target)
     }
 
-    /// Whether the monitor runs in all regions.
+    /// Returns `true` if the monitor runs in all regions.
     pub fn every_region(&self) -> bool {
         self.regions.iter().any(|region| region == "*")
     }

@@ -1,7 +1,9 @@
-//! Capabilities, besides its kind, that an agent needs for a monitor.
+//! Determines the capabilities that an agent needs to run a monitor, in addition to supporting its
+//! kind.
 //!
-//! Agents refuse words that they do not know. So every later addition is a capability. Agents
-//! report theirs, and get only monitors that they can check.
+//! Agents reject unknown fields and values, so every feature added after the first release has a
+//! capability. Agents advertise their capabilities and are only assigned monitors that they
+//! support.
 
 use super::{Aspect, Auth, HttpOptions, Kind, MonitorSpec, RecordType};
 use crate::expression::Expression;
@@ -17,17 +19,19 @@ const NODE: &str = "http:node-header";
 const WITHIN: &str = "http:redirects-within";
 const EACH: &str = "network:each-address";
 const METADATA: &str = "grpc:metadata";
-/// Tokens, signatures, schemas, measurements, placeholders, and what flows and expressions need for them.
+/// Covers OAuth 2.0 tokens, request signing, schemas, measurements, placeholders, and the related
+/// flow and expression features.
 const APIS: &str = "apis:1";
-/// GraphQL, streams, large bodies, formats, the first byte, `warn.headers`, and links and schemas in flows.
+/// Covers GraphQL, streaming, large bodies, schema formats, time to first byte, `warn.headers`, and
+/// links and schemas in flows.
 const CONTRACTS: &str = "apis:2";
 
-/// All of these capabilities. An agent of this version has them all.
+/// All feature capabilities. Agents of the current version support every one.
 pub const FEATURES: [&str; 11] =
     [APIS, CONTRACTS, FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA, WITHIN];
 
 impl MonitorSpec {
-    /// Those of [`FEATURES`] that an agent needs for this monitor.
+    /// Returns the subset of [`FEATURES`] that an agent needs to run this monitor.
     pub fn needs(&self) -> BTreeSet<&'static str> {
         let (expect, warn) = (&self.expect, &self.warn);
         let shares = expect.certificate_share.or(expect.chain_share);
@@ -40,6 +44,7 @@ impl MonitorSpec {
         };
         let facts = self.assert.iter().any(newer);
         let hash = self.agree.contains(&Aspect::Body);
+
         [(SHARE, shares), (SERVICES, services), (DIGEST, digest), (FACTS, facts), (BODY_HASH, hash)]
             .into_iter()
             .chain([(NODE, self.http.node_header.is_some()), (EACH, self.network.each_address)])
@@ -58,6 +63,7 @@ impl MonitorSpec {
             Kind::Http => !self.tls.verify,
             _ => self.http != HttpOptions::default(),
         };
+
         is_shared
             || self.credentials().any(is_new_auth)
             || self.http.placeholders

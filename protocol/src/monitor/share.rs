@@ -1,11 +1,11 @@
-//! A share in percent, such as how much of its lifetime a certificate must have left.
+//! Percentage values, such as the minimum remaining lifetime of a certificate.
 
 use crate::json::Document;
 use serde::de::{Deserializer, Error};
 use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
 
-/// Whole percent, written `"25%"`.
+/// A whole-number percentage, written as a string such as `"25%"`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(value_type = String, pattern = "^[0-9]{1,2}%$", example = "25%"))]
@@ -33,12 +33,14 @@ impl<'de> Deserialize<'de> for Share {
     }
 }
 
-/// Fields of `expect` and `warn` for whole days, each with its field for shares. Released clients
-/// expect a number in the first, so a share that is written there moves to the second.
+/// Pairs each `*_days` field of `expect` and `warn` with its percentage counterpart.
+///
+/// Released clients expect `*_days` to be a number, so a percentage given there is moved to the
+/// counterpart.
 const FIELDS: [(&str, &str); 2] =
     [("certificate_days", "certificate_share"), ("chain_days", "chain_share")];
 
-/// Moves each share into its own field.
+/// Moves percentages from `*_days` fields to the corresponding `*_share` fields.
 pub(super) fn sort_shares(document: &mut Document) {
     for section in ["expect", "warn"] {
         for (days, share) in FIELDS {

@@ -1,4 +1,4 @@
-//! Status ranges: `"204"`, `"200-299"`, `"2xx"`.
+//! HTTP status ranges such as `"204"`, `"200-299"` and `"2xx"`.
 
 use serde::de::value::SeqAccessDeserializer;
 use serde::de::{self, Deserialize, Deserializer, SeqAccess, Visitor};
@@ -12,7 +12,7 @@ pub struct StatusRange {
 }
 
 impl StatusRange {
-    /// Whether `status` lies in the range.
+    /// Returns `true` if the range contains `status`.
     pub fn contains(self, status: u16) -> bool {
         (self.first..=self.last).contains(&status)
     }
@@ -30,6 +30,7 @@ impl std::str::FromStr for StatusRange {
                 class.parse().ok().filter(|class| (1..=5).contains(class)).ok_or(RULE)?;
             return Ok(Self { first: class * 100, last: class * 100 + 99 });
         }
+
         let (first, last) = text.split_once('-').unwrap_or((&text, &text));
         let code = |digits: &str| match digits.trim() {
             digits if digits.len() == 3 => digits.parse::<u16>().ok().filter(is_status),
@@ -68,7 +69,7 @@ impl<'de> Deserialize<'de> for StatusRange {
     }
 }
 
-/// Reads a list of them, or a single one: `200`, `"2xx, 404"` or `[200, "300-399"]`.
+/// Deserialises one or more status ranges, such as `200`, `"2xx, 404"` or `[200, "300-399"]`.
 pub(crate) fn ranges<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Vec<StatusRange>, D::Error> {

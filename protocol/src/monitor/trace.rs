@@ -1,20 +1,23 @@
-//! `trace` and `trace_url`: checks that join the traces of their target.
+//! The `trace` and `trace_url` options, which link checks to the target's distributed traces.
 
 use super::{Kind, MonitorSpec, Problems};
 use crate::limits::TARGET_BYTES;
 use crate::trace_context::TRACEPARENT;
 use serde::Deserialize;
 
-/// The placeholder of `trace_url`, also as a browser's address bar shows it.
+/// The trace ID placeholder in `trace_url`, including the percent-encoded forms shown in a
+/// browser's address bar.
 const PLACEHOLDERS: [&str; 3] = ["{trace_id}", "%7Btrace_id%7D", "%7btrace_id%7d"];
 
-/// Fills a monitor's `trace_url`.
+/// Substitutes `trace_id` into a monitor's `trace_url` template.
 pub fn trace_link(template: &str, trace_id: &str) -> String {
     PLACEHOLDERS.iter().fold(template.to_owned(), |link, form| link.replace(form, trace_id))
 }
 
-/// Whether a specification's JSON has `trace: true`. Agents learn that beside the specification,
-/// where older ones ignore it and go on checking.
+/// Returns `true` if a specification's JSON contains `trace: true`.
+///
+/// The flag is sent to agents separately from the specification, so that older agents ignore it
+/// instead of rejecting the monitor.
 pub fn sends_traceparent(json: &str) -> bool {
     #[derive(Deserialize)]
     struct Traced {
@@ -30,11 +33,13 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     if !spec.trace {
         return;
     }
+
     found.unless(
         matches!(spec.kind, Kind::Http | Kind::Flow | Kind::Grpc | Kind::Websocket),
         "trace",
         "must be false unless kind is http, flow, grpc or websocket",
     );
+
     let steps = spec.flow.steps.iter().map(|step| &step.headers);
     let headers = steps.chain([&spec.http.headers, &spec.websocket.headers, &spec.grpc.metadata]);
     found.unless(

@@ -1,11 +1,11 @@
-//! What is valid in a monitor, but probably a mistake.
+//! Warnings about monitor settings that are valid but probably unintended.
 
 use super::MonitorSpec;
 use crate::schema::unknown_keywords;
 use serde_json::Value;
 
 impl MonitorSpec {
-    /// A sentence for each part that checks nothing.
+    /// Returns a warning for each schema keyword that has no effect.
     pub fn warnings(&self) -> Vec<String> {
         let of_schema = |(field, schema): (String, &Value)| {
             unknown_keywords(schema).into_iter().map(move |what| format!("{field} {what}"))
@@ -13,7 +13,7 @@ impl MonitorSpec {
         self.schemas().flat_map(of_schema).collect()
     }
 
-    /// Its schemas and those of its steps, each with its field.
+    /// Returns the JSON Schemas of the monitor and its flow steps, each with its field path.
     pub(super) fn schemas(&self) -> impl Iterator<Item = (String, &Value)> {
         let own = [("expect.schema", &self.expect.schema), ("warn.schema", &self.warn.schema)];
         let own = own.into_iter().filter_map(|(at, it)| it.as_ref().map(|it| (at.to_owned(), it)));

@@ -1,6 +1,6 @@
-//! What a check found besides its outcome and phases, for each kind.
+//! Kind-specific details of a check result, beyond its outcome and timings.
 //!
-//! The link and the database use the encoded `wire::Details`. The API shows these types as JSON.
+//! They are transmitted and stored as encoded `wire::Details`, and returned by the API as JSON.
 
 use super::{AnswerHeader, Measurements, Reason, StepResult};
 use crate::limits::{ADDRESSES, DETAIL_ANSWERS};
@@ -8,7 +8,7 @@ use crate::probes::{KindFacts, cut};
 use crate::wire;
 use serde::Serialize;
 
-/// Facts of one check. A kind without facts omits its part.
+/// Protocol-specific details of a check. Sections that do not apply are omitted.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Details {
@@ -20,30 +20,32 @@ pub struct Details {
     pub dns: Option<DnsFacts>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub icmp: Option<IcmpFacts>,
-    /// Addresses that failed before one answered. With `network.each_address`, all that failed.
+    /// IP addresses that failed before one responded. With `network.each_address`, every address
+    /// that failed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub failed_addresses: Vec<FailedAddress>,
-    /// The numbers of the monitor's `measure`.
+    /// The values recorded by the monitor's `measure` expressions.
     #[serde(skip_serializing_if = "Measurements::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub measurements: Measurements,
-    /// The steps of a flow that ran, in order. Older agents report only `flow.times`.
+    /// The flow steps that ran, in order. Older agents report only `flow.times`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub steps: Vec<StepResult>,
-    // Facts of all later kinds. Not a doc comment: it would make a schema that nobody can flatten.
+    // Facts for the remaining monitor kinds. This must not be a doc comment, because the generated
+    // schema could then not be flattened.
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(inline))]
     pub facts: KindFacts,
 }
 
-/// An address of the target that failed.
+/// A target IP address that failed during a check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FailedAddress {
     pub address: String,
-    /// The same words as the reason of a result.
+    /// The failure reason. Uses the same values as a result's `reason`.
     pub reason: String,
 }
 
@@ -54,67 +56,72 @@ impl FailedAddress {
     }
 }
 
-/// Facts of the last answer.
+/// Details of the final HTTP response.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct HttpFacts {
-    /// `1.0`, `1.1`, `2` or `3`.
+    /// The HTTP version: `1.0`, `1.1`, `2` or `3`.
     pub version: String,
-    /// SHA-256 of the body, 64 hex digits. Only for monitors that compare bodies.
+    /// SHA-256 hash of the body, as 64 hex digits. Present only for monitors that compare bodies
+    /// across regions.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub body_sha256: String,
-    /// Microseconds from the start of the check to the first byte of the body. Only for streams,
-    /// and for monitors that limit it.
+    /// Time from the start of the check to the first byte of the body, in microseconds. Present
+    /// only for streams and monitors with a `first_byte` threshold.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first_byte_us: Option<u64>,
-    /// The headers of a failed answer. Cookies are left out, and `***` replaces secrets.
+    /// The response headers of a failed check. Cookies are omitted, and secrets are replaced with
+    /// `***`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub headers: Vec<AnswerHeader>,
 }
 
-/// Facts of the handshake whose certificate expires first.
+/// Details of the TLS handshake. If there were several, this is the one whose certificate expires
+/// first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TlsFacts {
-    /// `1.2` or `1.3`.
+    /// The TLS version: `1.2` or `1.3`.
     pub version: String,
-    /// IANA's name, such as `TLS_AES_128_GCM_SHA256`.
+    /// The IANA name of the cipher suite, such as `TLS_AES_128_GCM_SHA256`.
     pub cipher: String,
-    /// SHA-256 of the leaf certificate, 64 hex digits.
+    /// SHA-256 fingerprint of the leaf certificate, as 64 hex digits.
     pub fingerprint: String,
-    /// When the leaf expires, Unix seconds.
+    /// The leaf certificate's expiry time, in seconds since the Unix epoch.
     pub leaf_expires_s: i64,
-    /// How long the leaf is valid in total, seconds. 0 from old agents, which do not report it.
+    /// The leaf certificate's total validity period in seconds, or 0 if the agent is too old to
+    /// report it.
     pub lifetime_s: i64,
-    /// When the first certificate of the chain expires, the leaf included, Unix seconds.
+    /// The earliest expiry time of any certificate in the chain, including the leaf, in seconds
+    /// since the Unix epoch.
     pub chain_expires_s: i64,
-    /// Who that certificate belongs to, if not the leaf. Only the agent's messages use it, so it is
-    /// not sent.
+    /// Subject of the certificate that expires first, if that is not the leaf. It is only used in
+    /// the agent's messages, so it is not transmitted.
     #[serde(skip)]
     pub chain_subject: String,
-    /// Common name or first alternative name of the leaf.
+    /// The leaf certificate's common name or first subject alternative name.
     pub subject: String,
     /// Common name of the leaf's issuer.
     pub issuer: String,
 }
 
-/// Facts of the answer.
+/// Details of the DNS response.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct DnsFacts {
-    /// IANA's name, such as `NXDOMAIN`.
+    /// The IANA name of the response code, such as `NXDOMAIN`.
     pub rcode: String,
-    /// Data of the records of the requested type, sorted. At most 32.
+    /// The data of up to 32 records of the requested type, in sorted order.
     pub answers: Vec<String>,
-    /// The lowest TTL among them, seconds.
+    /// The lowest TTL of the answers, in seconds.
     pub ttl_s: Option<u32>,
     pub authoritative: bool,
-    /// The answer over UDP was truncated, so the query was repeated over TCP.
+    /// Whether the UDP response was truncated and the query was retried over TCP.
     pub truncated: bool,
 }
 
-/// Facts of all echo requests of a check. Round trips are in microseconds.
+/// Statistics for a check's ICMP echo requests. Round-trip times are in microseconds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IcmpFacts {
@@ -123,12 +130,12 @@ pub struct IcmpFacts {
     pub min_us: Option<u64>,
     pub mean_us: Option<u64>,
     pub max_us: Option<u64>,
-    /// Mean difference between one round trip and the next (RFC 3393, without its sign).
+    /// Mean absolute difference between consecutive round-trip times (see RFC 3393).
     pub jitter_us: Option<u64>,
 }
 
 impl IcmpFacts {
-    /// Percent of the requests without an answer, rounded up.
+    /// Returns the packet loss in percent, rounded up.
     pub fn loss_percent(&self) -> u32 {
         match self.sent {
             0 => 0,
@@ -138,7 +145,7 @@ impl IcmpFacts {
 }
 
 impl Details {
-    /// Encodes the facts for the link. Texts and lists are cut to their limits.
+    /// Converts to the wire format, truncating strings and lists to their limits.
     pub fn to_wire(&self) -> wire::Details {
         wire::Details {
             http_version: self.http.as_ref().map(|http| cut(&http.version)).unwrap_or_default(),
@@ -185,7 +192,7 @@ impl Details {
         }
     }
 
-    /// Decodes facts from the link. Parts beyond the limits are cut.
+    /// Converts from the wire format, truncating strings and lists to their limits.
     pub fn from_wire(details: &wire::Details) -> Self {
         Self {
             http: (!details.http_version.is_empty()).then(|| HttpFacts {
@@ -230,12 +237,12 @@ impl Details {
     }
 }
 
-/// Reads the hex digits of a SHA-256.
+/// Decodes a hex-encoded SHA-256 hash.
 fn bytes(digits: &str) -> bytes::Bytes {
     hex::decode(digits).unwrap_or_default().into()
 }
 
-/// Writes a SHA-256 as hex digits. Bytes beyond its length are cut.
+/// Hex-encodes a SHA-256 hash, ignoring anything after the first 32 bytes.
 fn digits(bytes: &[u8]) -> String {
     hex::encode(&bytes[..bytes.len().min(32)])
 }

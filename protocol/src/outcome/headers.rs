@@ -1,24 +1,24 @@
-//! The headers of a failed HTTP answer, within their limits.
+//! Size-limited response headers of failed HTTP checks.
 //!
-//! The agent removes cookies and secrets before they get here (`agent/core/src/secrets/`).
+//! The agent removes cookies and secrets beforehand (see `agent/core/src/secrets/`).
 
 use crate::limits::{ANSWER_HEADERS, ANSWER_HEADERS_BYTES};
 use crate::probes::cut;
 use crate::wire;
 use serde::{Deserialize, Serialize};
 
-/// A header of an answer.
+/// An HTTP response header.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AnswerHeader {
-    /// In lower case.
+    /// The header name, in lower case.
     pub name: String,
     pub value: String,
 }
 
 impl AnswerHeader {
-    /// The headers that fit into the limits, in their order. A long header is skipped if it does
-    /// not fit, so that short ones after it stay.
+    /// Collects headers in order, up to the count and size limits. A header that does not fit is
+    /// skipped, so that shorter headers after it are still included.
     pub fn bounded(headers: &mut dyn Iterator<Item = Self>) -> Vec<Self> {
         let (mut kept, mut room) = (Vec::new(), ANSWER_HEADERS_BYTES);
         for header in headers {
@@ -37,13 +37,13 @@ impl AnswerHeader {
         Self { name: cut(name), value: cut(value) }
     }
 
-    /// Encodes the headers for the link, within the limits.
+    /// Converts headers to the wire format, enforcing the limits.
     pub fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
         let kept = Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)));
         kept.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
     }
 
-    /// Decodes headers from the link, within the limits.
+    /// Converts headers from the wire format, enforcing the limits.
     pub fn from_wire(headers: &[wire::AnswerHeader]) -> Vec<Self> {
         Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)))
     }

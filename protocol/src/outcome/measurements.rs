@@ -1,20 +1,21 @@
-//! The numbers that a monitor's `measure` takes from one answer.
+//! Numeric values extracted from a response by a monitor's `measure` expressions.
 
 use crate::limits::{MEASUREMENTS, NAME_BYTES};
 use crate::wire;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// Numbers by name. All are finite.
+/// Measured values, keyed by name. Every value is finite.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Measurements(BTreeMap<String, f64>);
 
-// A finite number equals itself.
+// Equality is reflexive because NaN is never stored.
 impl Eq for Measurements {}
 
 impl Measurements {
-    /// Keeps the finite numbers, within the limits.
+    /// Collects measurements, dropping any that are not finite or exceed the name length or count
+    /// limits.
     pub fn new(numbers: impl IntoIterator<Item = (String, f64)>) -> Self {
         let fits = |(name, value): &(String, f64)| name.len() <= NAME_BYTES && value.is_finite();
         Self(numbers.into_iter().filter(fits).take(MEASUREMENTS).collect())

@@ -1,12 +1,13 @@
-//! The server that answered a failed check, by `http.node_header`. It ends the result's message.
+//! Records which backend served a failed check, by appending the value of `http.node_header` to the
+//! result's message.
 
 use crate::failure::FailureMessage;
 
 const MARK: &str = "; answered by ";
-/// The longest value that is shown in full.
+/// Maximum length of a node name. Longer names are truncated.
 const NODE_BYTES: usize = 80;
 
-/// `answered 502, expected 200-299; answered by web-3`.
+/// Appends the node name to `message`, as in `answered 502, expected 200-299; answered by web-3`.
 pub fn with_node(message: &str, node: &str) -> String {
     FailureMessage::from(message).with_node(node).text
 }
@@ -21,7 +22,8 @@ pub(crate) fn node_suffix(node: &str) -> String {
     format!("{MARK}{node}")
 }
 
-/// The ellipsis marks the cut, so that the beginning of a secret before it is redacted.
+/// Truncates `text` to `max_bytes`. The trailing ellipsis lets redaction recognise a secret that
+/// was cut short.
 pub(crate) fn shortened(text: &str, bytes: usize) -> String {
     match text.len() <= bytes {
         true => text.to_owned(),

@@ -1,16 +1,17 @@
-//! The steps of a flow in its result.
+//! Per-step results of a flow check.
 
 use crate::probes::cut;
 use crate::probes::flow::STEPS;
 use crate::wire;
 use serde::Serialize;
 
-/// A step that ran.
+/// The result of one flow step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct StepResult {
     pub name: String,
-    /// The duration of its request. With `until`, of the last one.
+    /// The request duration in milliseconds. For a step with `until`, this is the duration of the
+    /// last attempt.
     pub duration_ms: u64,
     pub failed: bool,
 }

@@ -1,10 +1,10 @@
-//! Escapes a value for the body of a request.
+//! Escapes placeholder values for use in a request body.
 
 use super::pieces;
 use crate::monitor::HttpOptions;
 use url::form_urlencoded::byte_serialize;
 
-/// The language of a body.
+/// The format of a request body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BodyForm {
     Json,
@@ -14,14 +14,17 @@ pub enum BodyForm {
 }
 
 impl BodyForm {
-    /// By the request's `Content-Type`, or else by how the body begins.
+    /// Detects the format from the request's `Content-Type`, falling back to the first character of
+    /// the body.
     pub fn of(request: &HttpOptions) -> Self {
         let declared =
             request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
         let declared = declared.map(|(_, value)| value.to_ascii_lowercase()).unwrap_or_default();
         let media_type = declared.split(';').next().unwrap_or_default().trim();
         let body = request.body.as_deref().unwrap_or_default().trim();
-        // A body that is one value passes a whole document on.
+
+        // A body that is only a placeholder forwards a complete document, so it must not be form-
+        // or XML-escaped.
         let has_text = pieces(body).any(|(text, _)| !text.is_empty());
         match media_type {
             "application/x-www-form-urlencoded" if has_text => Self::UrlEncoded,
@@ -31,7 +34,7 @@ impl BodyForm {
         }
     }
 
-    /// `value` as it stands in a body of this language.
+    /// Escapes `value` for inclusion in a body of this format.
     pub fn escape(self, value: &str) -> String {
         match self {
             Self::Json => {

@@ -1,4 +1,4 @@
-//! `{{name}}` in the text of a request, and the names that every check knows.
+//! `{{name}}` placeholders in requests, and the built-in values available to every check.
 
 mod body_form;
 
@@ -8,12 +8,14 @@ use crate::date::utc;
 use crate::duration::Span;
 use url::form_urlencoded::byte_serialize;
 
-/// The built-in id of a check. Assertions read it as `values.uuid`.
+/// Name of the built-in placeholder for a check's unique ID. Assertions can read it as
+/// `values.uuid`.
 pub const UUID: &str = "uuid";
-/// The built-in names, for messages.
+/// The built-in placeholder names, formatted for error messages.
 pub(crate) const BUILT_IN: &str = "uuid, now, today, unix and unix_ms";
 
-/// Splits a text at its `{{name}}`s: text, and the name that follows it, if there is one.
+/// Splits a template into pairs of literal text and the name of the `{{name}}` placeholder that
+/// follows it, if any.
 pub fn pieces(text: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
     let mut rest = Some(text);
     std::iter::from_fn(move || {
@@ -28,35 +30,37 @@ pub fn pieces(text: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
     })
 }
 
-/// The names in a text that an agent fills. The control plane fills those of secrets.
+/// Returns the names of the placeholders that agents expand. Secret references are excluded,
+/// because the control plane expands those.
 pub fn names(text: &str) -> impl Iterator<Item = &str> {
     pieces(text).filter_map(|(_, name)| name).filter(|name| secret_name(name).is_none())
 }
 
-/// The `NAME` of a placeholder `secret.NAME`. GitHub's `secrets.NAME` means the same.
+/// Returns `NAME` from a `secret.NAME` placeholder. GitHub's `secrets.NAME` syntax is also
+/// accepted.
 pub fn secret_name(placeholder: &str) -> Option<&str> {
     let (word, name) = placeholder.split_once('.')?;
     ["secret", "secrets"].iter().any(|it| word.eq_ignore_ascii_case(it)).then_some(name)
 }
 
-/// `value` as it stands in the path or the query of a URL.
+/// Percent-encodes `value` for use in a URL path or query.
 pub fn in_url(value: &str) -> String {
     byte_serialize(value.as_bytes()).collect::<String>().replace('+', "%20")
 }
 
-/// Replaces each `{{name}}` of a text by its `value`.
+/// Replaces each `{{name}}` in `text` with `lookup(name)`.
 pub fn filled(text: &str, value: impl Fn(&str) -> String) -> String {
     pieces(text)
         .map(|(text, name)| format!("{text}{}", name.map(&value).unwrap_or_default()))
         .collect()
 }
 
-/// Whether every check has a value for `name`.
+/// Returns `true` if `name` is a built-in placeholder, available to every check.
 pub fn is_built_in(name: &str) -> bool {
     name == UUID || time(name, 0).is_some()
 }
 
-/// The text of a built-in time such as `now` or `today-7d`, in UTC.
+/// Expands a built-in time placeholder such as `now` or `today-7d`, in UTC.
 pub fn time(name: &str, now_ms: i64) -> Option<String> {
     let (form, offset) = name.split_at(name.find(['+', '-']).unwrap_or(name.len()));
     let ms = |text: &str| i64::try_from(text.parse::<Span>().ok()?.as_millis()).ok();
@@ -65,6 +69,7 @@ pub fn time(name: &str, now_ms: i64) -> Option<String> {
         Some((_, text)) => now_ms.saturating_sub(ms(text)?),
         None => now_ms,
     };
+
     Some(match form.trim_end() {
         "now" => format!("{:.0}Z", utc(at)),
         "today" => utc(at).date().to_string(),

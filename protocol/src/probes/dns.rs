@@ -1,4 +1,4 @@
-//! `kind: dns`: a query to a name server.
+//! DNS monitors, which query a name server.
 
 use super::{ProbeKind, Target};
 use crate::monitor::check;

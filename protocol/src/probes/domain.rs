@@ -1,4 +1,4 @@
-//! `kind: domain`: until when a domain is registered, as its registry says (RDAP, RFC 9082).
+//! Domain monitors, which look up a domain's expiry date at its registry using RDAP (RFC 9082).
 
 use super::{FactInfo, FactType, ProbeKind, ReasonInfo, Target};
 use crate::egress::{parse_endpoint, parse_url};
@@ -7,7 +7,8 @@ use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// Registries refuse clients that ask much more often, and the dates do not change within an hour.
+/// Minimum check interval. Registries block clients that query much more often, and expiry dates do
+/// not change within an hour.
 const INTERVAL_MIN: Duration = Duration::from_secs(3_600);
 const DAYS_MAX: u32 = 3_650;
 
@@ -38,16 +39,17 @@ pub static NOT_REGISTERED: ReasonInfo =
 pub static SUSPENDED: ReasonInfo =
     ReasonInfo { word: "domain_suspended", meaning: "its registry has suspended it" };
 
-/// Options of `kind: domain`.
+/// Options for domain expiry monitors.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct DomainOptions {
-    /// The registration must last for at least this many days.
+    /// Minimum number of days until the registration expires.
     pub expect_days: u32,
-    /// The check is `degraded` when the registration ends within this many days.
+    /// The check is `degraded` if the registration expires within this many days.
     pub warn_days: u32,
-    /// The registry's RDAP server, if it is not in IANA's list: `https://rdap.denic.de/`.
+    /// The registry's RDAP server, such as `https://rdap.denic.de/`. Required only if IANA does not
+    /// list it.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub server: Option<String>,
 }
@@ -63,11 +65,13 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
     let is_domain =
         host.is_some_and(|host| host.url.domain().is_some_and(|name| name.contains('.')));
     found.unless(is_domain, "target", "must be a domain, such as example.com");
+
     found.unless(
         spec.interval.0 >= INTERVAL_MIN,
         "interval",
         "must be at least 1h when kind is domain: registries block clients that ask more often",
     );
+
     for (field, days) in [
         ("domain.expect_days", spec.domain.expect_days),
         ("domain.warn_days", spec.domain.warn_days),

@@ -1,7 +1,8 @@
-//! Facts that a kind lists in its own file: their names, and how they are sent and shown.
+//! Generic facts that a monitor kind declares in its own module, with their wire and JSON
+//! encodings.
 //!
-//! The kinds http, tls, dns and icmp have their own messages in [`crate::wire`]. All later kinds
-//! use these facts.
+//! HTTP, TLS, DNS and ICMP have dedicated messages in [`crate::wire`]. All newer kinds use this
+//! mechanism.
 
 use super::Kind;
 use crate::limits::DETAIL_TEXT_BYTES;
@@ -9,13 +10,13 @@ use crate::wire;
 use serde::{Serialize, Serializer};
 use std::collections::BTreeMap;
 
-/// One fact that checks of a kind report.
+/// Describes a fact reported by a monitor kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FactInfo {
-    /// Its name in assertions and on the link: the kind and the field, such as `ntp.offset`.
+    /// The name used in assertions and on the wire, in the form `kind.field`, such as `ntp.offset`.
     pub name: &'static str,
     pub value: FactType,
-    /// Its description in the documentation of the API.
+    /// The description shown in the API documentation.
     pub about: &'static str,
 }
 
@@ -23,7 +24,8 @@ pub struct FactInfo {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FactType {
     Number,
-    /// A number of microseconds. The API adds `_us` to the name; assertions see milliseconds.
+    /// A duration in microseconds. The API appends `_us` to the field name, and assertions see the
+    /// value in milliseconds.
     Micros,
     Text,
 }
@@ -37,19 +39,20 @@ pub enum FactValue {
 }
 
 impl FactInfo {
-    /// The kind, and the name of the field in the API.
+    /// Returns the kind and field name under which the API exposes this fact.
     fn place(&self) -> (&'static str, String) {
         let (kind, field) = self.name.split_once('.').unwrap_or((self.name, ""));
         let unit = if self.value == FactType::Micros { "_us" } else { "" };
         (kind, format!("{field}{unit}"))
     }
 
-    /// Whether checks of `kind` report this fact.
+    /// Returns `true` if checks of `kind` report this fact.
     pub(crate) fn is_of(&self, kind: Kind) -> bool {
         kind.info().facts.contains(&self)
     }
 
-    /// The value of `sent`, if it has the right type. Text is cut to its limit.
+    /// Decodes a value from the wire, truncating long strings. Returns `None` if it has the wrong
+    /// type.
     fn read(&self, sent: &wire::Fact) -> Option<FactValue> {
         match (self.value, sent.value.as_ref()?) {
             (FactType::Number | FactType::Micros, wire::fact::Value::Number(number)) => {
@@ -61,22 +64,22 @@ impl FactInfo {
     }
 }
 
-/// The facts of one check. As JSON, an object per kind.
+/// The facts reported by one check. Serialised as one JSON object per kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KindFacts(Vec<(&'static FactInfo, FactValue)>);
 
 impl KindFacts {
-    /// Adds a fact. It must not be there yet.
+    /// Adds a fact, which must not already be present.
     pub fn add(&mut self, fact: &'static FactInfo, value: FactValue) {
         self.0.push((fact, value));
     }
 
-    /// The value of `fact`, if the check reported it.
+    /// Returns the value of `fact`, if the check reported it.
     pub fn get(&self, fact: &FactInfo) -> Option<&FactValue> {
         self.0.iter().find(|(other, _)| *other == fact).map(|(_, value)| value)
     }
 
-    /// Every text. The caller redacts secrets in them.
+    /// Returns all string values, so that the caller can redact secrets.
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         self.0.iter_mut().filter_map(|(_, value)| match value {
             FactValue::Text(text) => Some(text),
@@ -84,7 +87,7 @@ impl KindFacts {
         })
     }
 
-    /// Encodes the facts for the link. Texts are cut to their limit.
+    /// Converts to the wire format, truncating long strings.
     pub(crate) fn to_wire(&self) -> Vec<wire::Fact> {
         let sent = |(fact, value): &(&FactInfo, FactValue)| wire::Fact {
             name: fact.name.to_owned(),
@@ -96,7 +99,7 @@ impl KindFacts {
         self.0.iter().map(sent).collect()
     }
 
-    /// Decodes facts from the link. Facts that no kind lists are omitted.
+    /// Converts from the wire format, ignoring unknown facts.
     pub(crate) fn from_wire(sent: &[wire::Fact]) -> Self {
         if sent.is_empty() {
             return Self::default();
@@ -120,7 +123,8 @@ impl Serialize for KindFacts {
     }
 }
 
-/// The beginning of `text`, whole characters, without control characters.
+/// Truncates `text` to the detail length limit at a character boundary, and strips control
+/// characters.
 pub(crate) fn cut(text: &str) -> String {
     let end = text.floor_char_boundary(DETAIL_TEXT_BYTES);
     text[..end].chars().filter(|c| !c.is_control()).collect()

@@ -1,4 +1,4 @@
-//! `kind: grpc`: a query with gRPC's health protocol (`grpc.health.v1`).
+//! gRPC monitors, which use the standard health checking protocol (`grpc.health.v1`).
 
 use super::{Port, ProbeKind, ReasonInfo, Target};
 use crate::limits::{HEADERS, SEND_BYTES};
@@ -6,9 +6,9 @@ use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Bytes of a service's name. Its length still fits into one byte of the message.
+/// Maximum length of a service name, chosen so that the length can be encoded in a single byte.
 pub const SERVICE_BYTES: usize = 120;
-/// Names that the protocol itself uses.
+/// Metadata keys reserved by the protocol.
 const RESERVED: [&str; 7] =
     ["connection", "content-length", "content-type", "host", "te", "transfer-encoding", "upgrade"];
 
@@ -27,24 +27,25 @@ pub static NOT_SERVING: ReasonInfo =
 pub static LOGIN: ReasonInfo =
     ReasonInfo { word: "grpc_login", meaning: "it refuses the credentials, or wants some" };
 
-/// Options of `kind: grpc`.
+/// Options for gRPC monitors.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct GrpcOptions {
-    /// Use TLS. The section `tls` configures it.
+    /// Whether to use TLS, as configured in the `tls` section.
     #[serde(skip_serializing_if = "crate::monitor::is_default")]
     pub tls: bool,
-    /// The service to check, such as `shop.Checkout`. By default the whole server.
+    /// The service to check, such as `shop.Checkout`. Defaults to the server's overall health.
     #[serde(deserialize_with = "service", skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
-    /// Metadata of the call, such as `authorization`. The value of a name that ends in `-bin` is
-    /// base64.
+    /// Request metadata, such as `authorization`. Values must be base64-encoded for keys that end
+    /// in `-bin`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
 }
 
-/// In gRPC, the empty name means the whole server.
+/// Deserialises a service name. An empty name becomes `None`, because gRPC uses it to mean the
+/// whole server.
 fn service<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     crate::json::trimmed(deserializer)
         .map(|name: Option<String>| name.filter(|name| !name.is_empty()))
@@ -58,8 +59,10 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
         let is_name = !name.is_empty()
             && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
         found.unless(is_name, &field, "must have a name of letters, digits, `-`, `_` and `.`");
+
         let is_free = !name.starts_with("grpc-") && !RESERVED.contains(&name.as_str());
         found.unless(is_free, &field, "must be absent, because gRPC sets it");
+
         let is_value = (1..=SEND_BYTES).contains(&value.len())
             && value.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
         found.unless(
@@ -68,6 +71,7 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
             format!("must be 1 to {SEND_BYTES} characters of printable ASCII"),
         );
     }
+
     let Some(service) = &spec.grpc.service else { return };
     let fits = (1..=SERVICE_BYTES).contains(&service.len())
         && service.bytes().all(|b| b.is_ascii_graphic());

@@ -1,4 +1,4 @@
-//! `kind: heartbeat`: a job that reports to the control plane. No agent checks it.
+//! Heartbeat monitors, where a job pings the control plane instead of being checked by an agent.
 
 use super::{ProbeKind, ReasonInfo, Target};
 use crate::duration::Span;
@@ -6,7 +6,7 @@ use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The longest `grace`, and the longest `max_run`.
+/// Maximum value of `grace` and `max_run`.
 const LONGEST: Duration = Duration::from_secs(7 * 86_400);
 const CRON_BYTES: usize = 100;
 
@@ -28,23 +28,24 @@ pub static LONG: ReasonInfo =
 pub static FAILED: ReasonInfo =
     ReasonInfo { word: "heartbeat_failed", meaning: "it reported that it failed" };
 
-/// Options of `kind: heartbeat`.
+/// Options for heartbeat monitors.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct HeartbeatOptions {
-    /// When the job runs, as in a crontab: `0 3 * * *`, or `@daily`. By default every `interval`.
+    /// The job's schedule as a cron expression, such as `0 3 * * *` or `@daily`. If omitted, a ping
+    /// is expected every `interval`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cron: Option<String>,
-    /// The time zone of `cron`, such as `Europe/Berlin`. By default UTC.
+    /// The time zone for `cron`, such as `Europe/Berlin`. Defaults to UTC.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
-    /// The job is `down` if it has not reported this long after it was due.
+    /// How late a ping can be before the monitor is `down`.
     pub grace: Span,
-    /// The job is `degraded` if it is this late. By default never.
+    /// How late a ping can be before the monitor is `degraded`. Disabled by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warn_after: Option<Span>,
-    /// The job is `down` if it has not reported its end this long after its start.
+    /// How long a started job can run without reporting completion before the monitor is `down`.
     pub max_run: Span,
 }
 
@@ -76,6 +77,7 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
         "heartbeat.time_zone",
         "must be absent without heartbeat.cron",
     );
+
     for (field, span) in [
         ("heartbeat.grace", options.grace),
         ("heartbeat.max_run", options.max_run),
@@ -88,6 +90,7 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
         "heartbeat.warn_after",
         format!("must be less than heartbeat.grace ({})", options.grace),
     );
+
     for (field, is_there) in [
         ("regions", !spec.every_region()),
         ("assert", !spec.assert.is_empty()),

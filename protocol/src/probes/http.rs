@@ -1,4 +1,4 @@
-//! `kind: http`: one request, and the redirects that follow.
+//! HTTP monitors, which send one request and follow any redirects.
 
 use super::{Kind, ProbeKind, Target};
 use crate::monitor::{HttpOptions, check};

@@ -1,4 +1,4 @@
-//! `kind: icmp`: echo requests.
+//! ICMP monitors, which send echo requests (pings).
 
 use super::{Port, ProbeKind, Target};
 use crate::monitor::check;

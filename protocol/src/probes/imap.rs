@@ -1,4 +1,4 @@
-//! `kind: imap`: a login to a mailbox.
+//! IMAP monitors, which log in to a mailbox.
 
 use super::{Port, ProbeKind, ReasonInfo, Target};
 use crate::monitor::{LoginRules, Security};

@@ -1,19 +1,21 @@
-//! The kinds of checks. Follow the example of [`ntp`], whose file has everything that only this
-//! kind needs. The five older kinds have their options and rules in `monitor/options/` and
-//! `monitor/check/`, beside the rules that several kinds share.
+//! The registry of monitor kinds.
+//!
+//! [`ntp`] is a good example to follow, because everything specific to that kind is in one file.
+//! The five oldest kinds instead keep their options in `monitor/options/` and their validation in
+//! `monitor/check/`, next to the validation shared between kinds.
 //!
 //! To add a kind `foo`:
 //!
-//! 1. Write `foo.rs` in this folder, with its options, their rules, its facts and reasons, and
+//! 1. Create `foo.rs` in this directory, with its options, validation, facts, failure reasons and
 //!    [`ProbeKind`].
-//! 2. Add its two lines below.
-//! 3. Add the field `foo` to [`MonitorSpec`], if it has options besides those of `login`.
-//! 4. Write its probe under `agent/src/probe/`, and add its line there.
-//! 5. Add its section to `docs/reference/checks.md` and its example to
-//!    `docs/reference/assertions.md`. Tests compare them with the code.
+//! 2. Declare the module below, and add it to `kinds!`.
+//! 3. Add a `foo` field to [`MonitorSpec`] if it needs options other than `login`.
+//! 4. Implement and register its probe in `agent/src/probe/`.
+//! 5. Add a section to `docs/reference/checks.md` and an example to `docs/reference/assertions.md`.
+//!    Tests check both against the code.
 //! 6. Run `hyperverge-control-plane openapi > docs/openapi.json`.
 //!
-//! All other code reads the registry below.
+//! All other code discovers the kind through this registry.
 
 mod dns;
 pub mod domain;
@@ -45,36 +47,36 @@ pub(crate) use fact::cut;
 pub use fact::{FactInfo, FactType, FactValue, KindFacts};
 pub use reason::ReasonInfo;
 
-/// What other code needs to know about a kind.
+/// A static description of a monitor kind.
 pub(crate) struct ProbeKind {
     pub(crate) target: Target,
-    /// Whether the monitor sets an option in the section of this kind.
+    /// Returns `true` if the monitor sets any option in this kind's section.
     pub(crate) has_options: fn(&MonitorSpec) -> bool,
-    /// Whether a check may see a certificate.
+    /// Returns `true` if the monitor's checks may perform a TLS handshake.
     pub(crate) speaks_tls: fn(&MonitorSpec) -> bool,
-    /// The rules for the section `login`, if the kind uses it.
+    /// The supported `login` options, or `None` if the kind cannot log in.
     pub(crate) login: Option<&'static LoginRules>,
-    /// The rules of its section.
+    /// Validates this kind's section.
     pub(crate) check: fn(&MonitorSpec, &mut Problems),
-    /// The facts that a check reports besides its phases.
+    /// The facts that checks report in addition to phase timings.
     pub(crate) facts: &'static [&'static FactInfo],
-    /// Reasons for failures that only this kind has.
+    /// Failure reasons specific to this kind.
     pub(crate) reasons: &'static [&'static ReasonInfo],
 }
 
-/// What `target` must be.
+/// The format required of a monitor's `target`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Target {
     Url,
-    /// A URL that begins with `ws://` or `wss://`.
+    /// A `ws://` or `wss://` URL.
     Socket,
     /// A host to connect to.
     Host(Port),
-    /// A name that a check asks another server about.
+    /// A name that is looked up on another server rather than connected to.
     Question,
 }
 
-/// Whether a target has a port.
+/// Whether a target must include a port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Port {
     Required,
@@ -83,10 +85,11 @@ pub(crate) enum Port {
     None,
 }
 
-/// Makes [`Kind`] from one line for each kind. The module's name is the word in a monitor.
+/// Defines [`Kind`] from `Variant => module` pairs. The module name doubles as the value of a
+/// monitor's `kind` field.
 macro_rules! kinds {
     ($($(#[$meta:meta])* $kind:ident => $module:ident,)+) => {
-        /// What a check does. Each agent reports the kinds that it supports.
+        /// The type of check that a monitor runs. Each agent advertises the kinds that it supports.
         #[derive(
             Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
         )]
@@ -97,17 +100,17 @@ macro_rules! kinds {
         }
 
         impl Kind {
-            /// Every kind.
+            /// All monitor kinds.
             pub const ALL: [Kind; [$(Kind::$kind),+].len()] = [$(Kind::$kind),+];
 
-            /// The word in a monitor.
+            /// Returns the value used in a monitor's `kind` field.
             pub fn as_str(self) -> &'static str {
                 match self {
                     $(Self::$kind => stringify!($module),)+
                 }
             }
 
-            /// The capability that an agent needs for this kind.
+            /// Returns the capability that an agent needs to run this kind.
             pub fn capability(self) -> &'static str {
                 match self {
                     $(Self::$kind => concat!("probe:", stringify!($module)),)+
@@ -146,13 +149,13 @@ kinds! {
 }
 
 impl Kind {
-    /// The longest interval of a monitor of this kind.
+    /// Returns the maximum interval for monitors of this kind.
     pub fn longest_interval(self) -> Duration {
         if self == Self::Heartbeat { JOB_INTERVAL_MAX } else { INTERVAL_MAX }
     }
 }
 
-/// The facts that the kinds list in their own files.
+/// Returns the facts declared by all kinds' modules.
 pub(crate) fn facts() -> impl Iterator<Item = &'static FactInfo> {
     Kind::ALL.into_iter().flat_map(|kind| kind.info().facts).copied()
 }

@@ -1,4 +1,4 @@
-//! `kind: mysql`: a login and a ping, for MySQL and MariaDB.
+//! MySQL and MariaDB monitors, which log in and send a ping.
 
 use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
 use crate::monitor::{LoginRules, Security};

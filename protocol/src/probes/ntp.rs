@@ -1,4 +1,4 @@
-//! `kind: ntp`: one query to a time server, and how far its clock is from the agent's.
+//! NTP monitors, which query a time server and measure its clock offset from the agent.
 
 use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
 use crate::duration::Span;
@@ -58,34 +58,34 @@ pub static STRATUM_TOO_HIGH: ReasonInfo = ReasonInfo {
     meaning: "it is too many servers away from a reference clock",
 };
 
-/// Options of `kind: ntp`: one query in SNTP (RFC 4330).
+/// Options for NTP monitors, which send a single SNTP query (RFC 4330).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct NtpOptions {
-    /// Limits. A check that exceeds one fails.
+    /// Thresholds above which the check fails.
     #[serde(skip_serializing_if = "is_default")]
     pub expect: NtpLimits,
-    /// Soft limits. A check that exceeds one is `degraded`.
+    /// Thresholds above which the check is `degraded`.
     #[serde(skip_serializing_if = "is_default")]
     pub warn: NtpLimits,
 }
 
-/// Limits for the answer of a time server.
+/// Thresholds for a time server's response.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct NtpLimits {
-    /// How far the server's clock may be ahead of the agent's or behind it.
+    /// Maximum offset between the server's clock and the agent's, in either direction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offset: Option<Span>,
-    /// The highest stratum, 1 to 15.
+    /// Maximum stratum, from 1 to 15.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stratum: Option<u8>,
 }
 
 impl NtpLimits {
-    /// The first limit that the server exceeds, with a message for people.
+    /// Returns the reason and a user-facing message for the first threshold exceeded, if any.
     pub fn exceeded(&self, offset_us: i64, stratum: u8) -> Option<(Reason, String)> {
         self.violation(offset_us, stratum).map(|(reason, message)| (reason, message.text))
     }
@@ -98,6 +98,7 @@ impl NtpLimits {
             let message = FailureMessage::mismatch(observed, format!("at most {limit}"));
             return Some((Reason::Of(&TOO_FAR_OFF), message));
         }
+
         let limit = self.stratum.filter(|limit| stratum > *limit)?;
         let message =
             FailureMessage::mismatch(Observed::Stratum(stratum), format!("at most {limit}"));

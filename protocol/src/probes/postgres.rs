@@ -1,4 +1,4 @@
-//! `kind: postgres`: a login and `SELECT 1`.
+//! PostgreSQL monitors, which log in and run `SELECT 1`.
 
 use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
 use crate::monitor::{LoginRules, Security};

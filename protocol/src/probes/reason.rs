@@ -1,18 +1,19 @@
-//! Reasons that only one kind has.
+//! Failure reasons that are specific to one monitor kind.
 
 use super::Kind;
 
-/// Why a check of one kind did not end `ok`.
+/// Describes a kind-specific reason for an outcome other than `ok`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReasonInfo {
-    /// The word on the link, in the database and in metrics: the kind and what happened.
+    /// The identifier used on the wire, in the database and in metrics, in the form
+    /// `<kind>_<cause>`.
     pub word: &'static str,
-    /// Its meaning, which continues a sentence after "because".
+    /// An explanation for users, worded to follow "because".
     pub meaning: &'static str,
 }
 
 impl ReasonInfo {
-    /// The reason with this word, if a kind lists it.
+    /// Looks up a reason by its identifier.
     pub(crate) fn find(word: &str) -> Option<&'static Self> {
         let mut all = Kind::ALL.into_iter().flat_map(|kind| kind.info().reasons).copied();
         all.find(|reason| reason.word == word)

@@ -1,4 +1,4 @@
-//! `kind: redis`: `PING`, after a login if there is a password.
+//! Redis monitors, which send `PING`, authenticating first if a password is configured.
 
 use super::{Port, ProbeKind, ReasonInfo, Target};
 use crate::monitor::{LoginRules, Security};

@@ -1,4 +1,4 @@
-//! `kind: smtp`: a greeting, and a login if there is a user.
+//! SMTP monitors, which exchange greetings and then log in if a user name is configured.
 
 use super::{Port, ProbeKind, ReasonInfo, Target};
 use crate::monitor::{LoginRules, Security};

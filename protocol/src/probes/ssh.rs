@@ -1,4 +1,4 @@
-//! `kind: ssh`: the server's greeting and host key.
+//! SSH monitors, which check the server's banner and host key.
 
 use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
 use crate::monitor::{MonitorSpec, Problems};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// The default port.
 pub const PORT: u16 = 22;
-/// Host keys that a monitor may accept.
+/// Maximum number of accepted host keys per monitor.
 pub const HOST_KEYS: usize = 16;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
@@ -32,12 +32,12 @@ pub static HOST_KEY: FactInfo = FactInfo {
 pub static UNKNOWN_KEY: ReasonInfo =
     ReasonInfo { word: "ssh_host_key", meaning: "its key is not one that is expected" };
 
-/// Options of `kind: ssh`.
+/// Options for SSH monitors.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct SshOptions {
-    /// Accepted host keys, as fingerprints such as `SHA256:…`. By default every key is accepted.
+    /// Fingerprints of the accepted host keys, such as `SHA256:…`. If empty, any key is accepted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub host_keys: Vec<String>,
 }

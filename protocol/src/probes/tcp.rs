@@ -1,4 +1,4 @@
-//! `kind: tcp`: a connection, and optionally a dialogue on it.
+//! TCP monitors, which open a connection and optionally exchange data.
 
 use super::{Port, ProbeKind, Target};
 use crate::monitor::{Step, check};

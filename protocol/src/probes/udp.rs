@@ -1,4 +1,4 @@
-//! `kind: udp`: one datagram, and an answer to it.
+//! UDP monitors, which send one datagram and wait for a response.
 
 use super::{Port, ProbeKind, ReasonInfo, Target};
 use crate::limits::{PATTERN_BYTES, SEND_BYTES};
@@ -18,21 +18,21 @@ pub(super) static PROBE: ProbeKind = ProbeKind {
 pub static OTHER_ANSWER: ReasonInfo =
     ReasonInfo { word: "udp_answer", meaning: "its answer is not the expected one" };
 
-/// Options of `kind: udp`.
+/// Options for UDP monitors.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct UdpOptions {
-    /// The text to send.
+    /// The string to send.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub send: Option<String>,
-    /// Bytes to send instead, in hexadecimal digits.
+    /// Hex-encoded bytes to send, as an alternative to `send`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub send_hex: Option<String>,
-    /// A text that the answer must contain. By default every answer is accepted.
+    /// A string that the response must contain. By default, any response is accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<String>,
-    /// Bytes that the answer must contain instead, in hexadecimal digits.
+    /// Hex-encoded bytes that the response must contain, as an alternative to `expect`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect_hex: Option<String>,
 }
@@ -49,12 +49,14 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
         "udp.expect",
         "must be absent when udp.expect_hex is there",
     );
+
     for (field, text, most) in
         [("udp.send", &udp.send, SEND_BYTES), ("udp.expect", &udp.expect, PATTERN_BYTES)]
     {
         let fits = text.as_ref().is_none_or(|text| (1..=most).contains(&text.len()));
         found.unless(fits, field, format!("must be 1 to {most} bytes"));
     }
+
     for (field, digits, most) in [
         ("udp.send_hex", &udp.send_hex, SEND_BYTES),
         ("udp.expect_hex", &udp.expect_hex, PATTERN_BYTES),

@@ -1,4 +1,4 @@
-//! `kind: websocket`: a connection (RFC 6455), and an answer on it.
+//! WebSocket monitors, which open a connection (RFC 6455) and wait for a response.
 
 use super::{ProbeKind, Target};
 use crate::limits::{HEADERS, PATTERN_BYTES, SEND_BYTES};
@@ -16,23 +16,23 @@ pub(super) static PROBE: ProbeKind = ProbeKind {
     reasons: &[],
 };
 
-/// Options of `kind: websocket`. Without a text to send, the server must answer a ping.
+/// Options for WebSocket monitors. If `send` is omitted, the server must respond to a ping.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct WebsocketOptions {
-    /// Headers of the opening request, such as `Authorization` and `Sec-WebSocket-Protocol`.
+    /// Headers for the handshake request, such as `Authorization` and `Sec-WebSocket-Protocol`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// A text to send.
+    /// A text message to send.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub send: Option<String>,
-    /// A text to wait for.
+    /// A string to wait for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<String>,
 }
 
-/// The URL of the opening request: `wss://` becomes `https://`.
+/// Returns the URL for the handshake request, for example by converting `wss://` to `https://`.
 pub fn as_http(target: &str) -> String {
     let (scheme, rest) = target.split_once(':').unwrap_or((target, ""));
     match scheme.to_ascii_lowercase().as_str() {
@@ -51,6 +51,7 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
         let fits = text.as_ref().is_none_or(|text| (1..=most).contains(&text.len()));
         found.unless(fits, field, format!("must be 1 to {most} bytes"));
     }
+
     found.unless(options.headers.len() <= HEADERS, "websocket.headers", "must be at most 64");
     let is_token = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c);
     for (name, value) in options.headers.iter().take(HEADERS) {

@@ -1,18 +1,18 @@
-//! Which field names an error may repeat.
+//! Redacts field names that could be secrets.
 //!
-//! Somebody may put a secret where a name belongs, such as a token as a key, a label or a header.
-//! So an error shows a name only if it is short and made of words.
+//! A user may accidentally enter a token as a key, label or header name. Errors therefore only show
+//! names that are short and made up of ordinary words.
 
-/// Replaces a name that may be a secret.
+/// Shown in place of a name that could be a secret.
 const REDACTED: &str = "<redacted>";
 const NAME_CHARS: usize = 32;
 const NAME_DIGITS: usize = 4;
-/// A word of at most this length may have digits anywhere (`k8s`). A longer one may only end with
+/// Words up to this length may contain digits anywhere (`k8s`). Longer words may only have trailing
 /// digits (`sha256`).
 const SHORT_WORD: usize = 4;
 
-/// Returns `path` up to the first part that does not look like a name: `labels.<redacted>`. The
-/// rest may belong to the same secret.
+/// Redacts `path` from the first segment that does not look like a name, as in `labels.<redacted>`.
+/// Later segments are dropped, because they may be part of the same secret.
 pub(crate) fn shown(path: &str) -> String {
     let mut parts: Vec<&str> = path.split('.').collect();
     if let Some(secret) = parts.iter().position(|part| !is_name(part)) {
@@ -22,7 +22,8 @@ pub(crate) fn shown(path: &str) -> String {
     parts.join(".")
 }
 
-/// Words of letters and digits, such as `X-Api-Key`, `regions[2]` or `json()`.
+/// Returns `true` if a path segment consists of ordinary words, such as `X-Api-Key`, `regions[2]`
+/// or `json()`.
 fn is_name(part: &str) -> bool {
     let part = part.strip_suffix("()").unwrap_or(part);
     let name = part.split_once('[').map_or(part, |(name, places)| {

@@ -1,23 +1,24 @@
-//! Hides the secrets that a target has chosen, in the body of its answer.
+//! Redacts secrets issued by a target from its response body.
 
 use super::MASK;
 use super::answer_secrets::secrets;
 use super::fields::span::redacted;
 use super::fields::{MARKER, json};
 
-/// Stands for the mask during the search. A name that an agent has masked may have been that of a
-/// secret, and this word is one.
+/// Temporarily replaces the mask during scanning. A field name that an agent has partly masked
+/// might have indicated a secret, so the replacement is itself a sensitive name.
 const MASK_AS_NAME: &str = "__masked_secret__";
-/// A JWT begins with `{"` in Base64.
+/// The prefix of every JWT, which is `{"` encoded as Base64.
 const JWT_START: &str = "eyJ";
-/// Bytes of the shortest beginning of a JWT that is hidden.
+/// Minimum length at which a JWT, or a truncated prefix of one, is redacted.
 const SHORTEST_JWT: usize = 20;
 
-/// `body` with `***` for each JWT, and for each value whose name says that it is a secret.
+/// Replaces JWTs, and values with sensitive field names, with `***`.
 pub fn redact_answer(body: &str) -> String {
     let body = body.replace(MASK, MASK_AS_NAME);
     let mut shown = redacted(&body, &secrets(&body));
-    // In JSON that is cut, the search cannot tell where a secret list or object ends.
+    // In truncated JSON, the end of a secret array or object cannot be found, so drop everything
+    // after the first secret.
     if body.trim_start().starts_with(['{', '[']) && json::spans(&body).is_none() {
         shown.truncate(shown.find(MARKER).map_or(shown.len(), |at| at + MARKER.len()));
     }

@@ -1,13 +1,14 @@
-//! Finds the secrets in an answer.
+//! Detects secrets in a response.
 //!
-//! In a request, it is better to hide too much. An answer must still show why the check has failed. So
-//! states, sentences and the markup after a value stay.
+//! Redaction of requests errs on the side of hiding too much, but a response must still show why
+//! the check failed. Status words, sentences and any markup after a value are therefore preserved.
 
 use super::fields::span::{Place, Span, in_order};
 use super::fields::{self, names, text};
 use serde_json::Value;
 
-/// A health page says such a word about its `auth` or `sessions`.
+/// Status words that health endpoints report for components with sensitive-looking names, such as
+/// `auth` or `sessions`.
 const STATES: [&str; 23] = [
     "active",
     "degraded",
@@ -33,18 +34,21 @@ const STATES: [&str; 23] = [
     "valid",
     "warn",
 ];
-/// Ends of names whose values describe a failure, as in `KeyError` and `auth.js:120`.
+/// Suffixes of names that introduce an error description rather than a secret, as in `KeyError` and
+/// `auth.js:120`.
 const ERRORS: [&str; 8] = ["error", "errorkey", "exception", ".js", ".ts", ".py", ".go", ".java"];
-/// Words of markup that may stand between a name and its value.
+/// Markup tokens that can appear between a name and its value.
 const FILLERS: [&str; 10] = ["34", "39", "content", "dd", "dt", "id", "quot", "td", "th", "value"];
-/// Bytes of the shortest word that looks like a credential: with a digit, and without.
+/// Minimum length of a word that looks like a credential: `(with a digit, without a digit)`.
 const SHORTEST_CREDENTIAL: (usize, usize) = (8, 20);
-/// The same after a name without `=` or `:`. It needs a digit.
+/// Minimum length of a credential that follows its name without `=` or `:`. It must also contain a
+/// digit.
 const SHORTEST_LOOSE: usize = 16;
-/// How often the rest of a value is searched again. After that, it counts as secret.
+/// Maximum number of times to rescan the non-secret remainder of a value. Beyond this, whole values
+/// are treated as secret.
 const SEARCHES: usize = 64;
 
-/// The secrets of `body`, in order.
+/// Returns the spans of the secrets in `body`, sorted by position.
 pub(super) fn secrets(body: &str) -> Vec<Span> {
     let (mut open, mut found, mut searches) = (fields::spans(body), loose(body), 0);
     while let Some(span) = open.pop() {
@@ -65,7 +69,7 @@ pub(super) fn secrets(body: &str) -> Vec<Span> {
     in_order(found)
 }
 
-/// How much of a value is secret, from its beginning.
+/// Returns how many leading bytes of the value in `span` are secret.
 fn secret_bytes(body: &str, span: &Span) -> usize {
     let (before, mut value) = (&body[..span.range.start], &body[span.range.clone()]);
     if span.json && value.starts_with(['{', '[']) {
@@ -76,10 +80,12 @@ fn secret_bytes(body: &str, span: &Span) -> usize {
             value.len()
         };
     }
+
     if !before.ends_with('>') && !value.starts_with(['"', '\'', '\\']) {
         let ends = ["<", "\">", "'>", "\" ", "\"}"].iter().filter_map(|end| value.find(end));
         value = &value[..ends.min().unwrap_or(value.len())];
     }
+
     let before = before.trim_end_matches(|c: char| !c.is_alphanumeric());
     let name = before.rsplit([' ', '"', '\n', '<', '>']).next().unwrap_or(before).to_lowercase();
     let is_sentence = value.trim().contains(' ') && !value.contains('=') && !name.contains("pass");
@@ -88,7 +94,8 @@ fn secret_bytes(body: &str, span: &Span) -> usize {
     if is_state(value) || (explains && !has_credential) { 0 } else { value.len() }
 }
 
-/// Long credentials after their names in any markup, such as the cells of a table.
+/// Finds long credentials that follow a sensitive name in arbitrary markup, such as adjacent table
+/// cells.
 fn loose(body: &str) -> Vec<Span> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
     let (mut found, mut name, mut at) = (Vec::new(), "", 0);
@@ -98,6 +105,7 @@ fn loose(body: &str) -> Vec<Span> {
         };
         at = end_of(&|c| !is_part(c));
         let word = &body[start..at];
+
         if word.len() >= SHORTEST_LOOSE
             && word.contains(|c: char| c.is_ascii_digit())
             && names::is_secret(name)
@@ -112,14 +120,14 @@ fn loose(body: &str) -> Vec<Span> {
     found
 }
 
-/// Whether a word of a sentence is too odd to be language.
+/// Returns `true` if `word` looks more like a credential than natural language.
 pub fn is_credential(word: &str) -> bool {
     let (with_digit, without) = SHORTEST_CREDENTIAL;
     let bare = word.trim_matches(|c: char| !c.is_alphanumeric());
     bare.len() >= if bare.contains(|c: char| c.is_ascii_digit()) { with_digit } else { without }
 }
 
-/// Whether `value` is one of [`STATES`], or JSON whose texts all are.
+/// Returns `true` if `value` is one of [`STATUS_WORDS`], or is JSON in which every string is.
 pub(super) fn is_state(value: &str) -> bool {
     fn texts<'a>(json: &'a Value, found: &mut Vec<&'a str>) {
         match json {
@@ -129,6 +137,7 @@ pub(super) fn is_state(value: &str) -> bool {
             _ => {}
         }
     }
+
     let json = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
     let mut found = Vec::new();
     texts(&json, &mut found);

@@ -1,10 +1,10 @@
-//! Encodings in which a server may repeat a secret.
+//! Encodings in which a server might echo a secret.
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use std::fmt::Write;
 
-/// `secret` unchanged and in every encoding, without duplicates.
+/// Returns `secret` verbatim and in every supported encoding, without duplicates.
 pub(super) fn forms(secret: &[u8]) -> Vec<Vec<u8>> {
     let percent = percent(secret);
     let lower = lower_escapes(&percent);
@@ -12,23 +12,25 @@ pub(super) fn forms(secret: &[u8]) -> Vec<Vec<u8>> {
         secret.to_vec(),
         STANDARD_NO_PAD.encode(secret).into_bytes(),
         URL_SAFE_NO_PAD.encode(secret).into_bytes(),
-        // Forms encode a space as a plus (WHATWG URL, section 5.2).
+        // HTML forms encode a space as `+` (WHATWG URL, section 5.2).
         percent.replace("%20", "+").into_bytes(),
         percent.into_bytes(),
         lower.into_bytes(),
     ];
+
     if let Ok(text) = std::str::from_utf8(secret) {
         forms.extend(json(text).into_iter().map(String::into_bytes));
         forms.extend(HTML.iter().map(|marks| html(text, marks).into_bytes()));
-        // As the agent's own messages show it.
+        // The agent's own messages replace control characters with spaces.
         forms.push(text.replace(char::is_control, " ").into_bytes());
     }
+
     forms.sort_unstable();
     forms.dedup();
     forms
 }
 
-/// Encodes everything but the unreserved characters (RFC 3986).
+/// Percent-encodes all bytes except the unreserved characters of RFC 3986.
 fn percent(secret: &[u8]) -> String {
     secret.iter().fold(String::with_capacity(secret.len()), |mut out, byte| {
         if byte.is_ascii_alphanumeric() || b"-._~".contains(byte) {
@@ -40,7 +42,7 @@ fn percent(secret: &[u8]) -> String {
     })
 }
 
-/// Changes `%2F` to `%2f`.
+/// Converts percent escapes to lower case, for example `%2F` to `%2f`.
 fn lower_escapes(percent: &str) -> String {
     let mut escape = 0;
     let lower = |c: char| {
@@ -50,16 +52,18 @@ fn lower_escapes(percent: &str) -> String {
     percent.chars().map(lower).collect()
 }
 
-/// The least that RFC 8259 demands, and what common encoders escape besides.
+/// Returns `text` with the minimal JSON escaping required by RFC 8259, plus the variants that
+/// common encoders produce.
 fn json(text: &str) -> Vec<String> {
     let quoted = serde_json::Value::from(text).to_string();
     let least = &quoted[1..quoted.len() - 1];
     let mut forms = vec![least.to_owned()];
-    // PHP.
+    // PHP escapes slashes.
     forms.push(least.replace('/', "\\/"));
-    // Go.
+    // Go escapes HTML metacharacters and Unicode line separators.
     forms.push(escaped(least, |c| "<>&\u{2028}\u{2029}".contains(c), false));
-    // Python, then PHP again, then .NET, which also escapes quotes as codes.
+    // Python, PHP and .NET (in that order below) escape non-ASCII characters. .NET also uses
+    // Unicode escapes for quotes.
     forms.push(escaped(least, |c| !c.is_ascii(), false));
     forms.push(escaped(&least.replace('/', "\\/"), |c| !c.is_ascii(), false));
     let quotes = least.replace("\\\"", "\\u0022");
@@ -67,7 +71,7 @@ fn json(text: &str) -> Vec<String> {
     forms
 }
 
-/// Replaces characters that are escaped by `\uXXXX`.
+/// Replaces each character that satisfies `should_escape` with a `\uXXXX` escape.
 fn escaped(text: &str, is_escaped: impl Fn(char) -> bool, upper: bool) -> String {
     text.chars().fold(String::with_capacity(text.len()), |mut out, c| {
         if !is_escaped(c) {
@@ -83,11 +87,12 @@ fn escaped(text: &str, is_escaped: impl Fn(char) -> bool, upper: bool) -> String
     })
 }
 
-/// The encodings of `"`, `'`, `/`, `+`, `` ` `` and `=`. All encoders agree on `&`, `<` and `>`.
+/// An HTML encoder's replacements for `"`, `'`, `/`, `+`, ``
+/// ` `` and `=`. All encoders treat `&`, `<` and `>` identically.
 type Marks = [&'static str; 6];
 
 const HTML: [Marks; 9] = [
-    // Text between tags.
+    // Minimal escaping, as used for text content.
     ["\"", "'", "/", "+", "`", "="],
     ["&quot;", "&#39;", "/", "+", "`", "="],
     // PHP.
@@ -130,13 +135,13 @@ mod tests {
             .map(|form| String::from_utf8(form).expect("text"))
             .collect();
         for form in [
-            // PHP, Python, Go, .NET.
+            // JSON as encoded by PHP, Python, Go and .NET.
             "a\\/b+c&<\\\"'\\u00e9\\ud83d\\ude00",
             "a\\/b+c&<\\\"'\u{e9}\u{1f600}",
             "a/b+c&<\\\"'\\u00e9\\ud83d\\ude00",
             "a/b+c\\u0026\\u003c\\\"'\u{e9}\u{1f600}",
             "a/b\\u002Bc\\u0026\\u003C\\u0022\\u0027\\u00E9\\uD83D\\uDE00",
-            // HTML.
+            // HTML escaping variants.
             "a/b+c&amp;&lt;&#34;&#39;\u{e9}\u{1f600}",
             "a/b&#43;c&amp;&lt;&#34;&#39;\u{e9}\u{1f600}",
             "a/b+c&amp;&lt;&quot;&#x27;\u{e9}\u{1f600}",

@@ -1,4 +1,4 @@
-//! Hides the secrets that a target has chosen, in the message of a result.
+//! Redacts secrets issued by a target from result messages.
 
 use super::answer::without_jwts;
 use super::answer_secrets::{is_credential, is_state};
@@ -9,10 +9,10 @@ use super::{MASK, redact_answer};
 const COOKIE_ATTRIBUTES: [&str; 6] =
     ["domain", "expires", "max-age", "path", "priority", "samesite"];
 
-/// A text that an assertion has read.
+/// A string value quoted in an assertion failure message.
 #[derive(Debug, Clone, Copy)]
 pub struct ShownValue<'a> {
-    /// Such as `response.json().token`.
+    /// The path that was read, such as `response.json().token`.
     pub path: &'a str,
     pub text: &'a str,
     pub is_cut: bool,
@@ -30,7 +30,8 @@ pub(crate) fn redact_value(ShownValue { path, text, .. }: ShownValue<'_>) -> Str
     }
 }
 
-/// A part of `Set-Cookie`. Names and attributes stay, because assertions are about them.
+/// Redacts one segment of a `Set-Cookie` header. Cookie names and attributes are kept, because
+/// assertions test them.
 fn redact_cookie(part: &str) -> String {
     let is_attribute =
         |name: &str| COOKIE_ATTRIBUTES.iter().any(|it| name.trim().eq_ignore_ascii_case(it));
@@ -42,7 +43,8 @@ fn redact_cookie(part: &str) -> String {
     }
 }
 
-/// A sentence may go on after a word such as `token:`. So it loses only what looks like a credential.
+/// Redacts free-form text. Only words that look like credentials are masked, because a label such
+/// as `token:` may be followed by an ordinary sentence.
 pub(crate) fn redact_words(words: &str) -> String {
     let hide = |word: &str| {
         let bare = word.trim_matches(|c: char| !c.is_alphanumeric());

@@ -1,17 +1,17 @@
-//! Removes known secrets from a text that a server chose.
+//! Redacts secrets from text received from servers.
 //!
-//! Results of every kind of check, answers of channels and logs of jobs all pass through
-//! [`Redactor`]. A text is often cut before it gets here, by a limit or by the server. So the
-//! redactor removes, in every encoding that servers use:
+//! Check results of every kind, responses from notification channels and job logs all pass through
+//! [`Redactor`]. The text has often been truncated already, by a limit or by the server, so the
+//! redactor removes the following in all common encodings:
 //!
-//! - the whole secret, from [`SHORTEST`] bytes on;
-//! - its beginning before a cut, from [`SHORTEST`] bytes on;
-//! - any other piece of it, from [`PIECE`] bytes on.
+//! - a complete secret of at least [`MIN_SECRET_BYTES`];
+//! - a prefix of at least [`MIN_SECRET_BYTES`] that ends at a truncation point;
+//! - any other fragment of at least [`MIN_FRAGMENT_BYTES`].
 //!
-//! Nobody knows the secrets that a target chooses, such as cookies and tokens. [`redact_row`] finds them by their
-//! names and forms.
+//! Secrets issued by a target, such as cookies and tokens, are not known in advance. [`redact_row`]
+//! detects them by name and format.
 //!
-//! To shorten a text for a message, use [`excerpt`], which marks the cut.
+//! To shorten text for a message, use [`excerpt`], which marks the truncation point.
 
 mod answer;
 mod answer_secrets;
@@ -32,19 +32,21 @@ use crate::limits::HEADER_BYTES;
 use memchr::memmem;
 use std::ops::Range;
 
-/// Replaces a secret in a result. It is shorter than any secret.
+/// The replacement for secrets in results. It is shorter than the minimum secret length.
 pub const MASK: &str = "***";
-/// Bytes of the shortest cookie or token whose copies are searched for. Shorter ones are settings, such as `lang=en`.
+/// Minimum length of a cookie or token whose other occurrences are also redacted. Shorter values
+/// tend to be settings, such as `lang=en`.
 pub const SHORTEST_TOKEN: usize = 8;
-/// Bytes of the shortest secret. Shorter ones can be guessed, and would make answers unreadable.
+/// Minimum length of a secret to redact. Shorter secrets are guessable anyway, and redacting them
+/// would make responses unreadable.
 pub const SHORTEST: usize = 4;
-/// Bytes of the shortest piece from the middle of a secret that is removed.
+/// Minimum length at which a fragment from the middle of a secret is redacted.
 pub const PIECE: usize = size_of::<u128>();
-/// Marks where [`excerpt`] cut a text.
+/// Appended by [`excerpt`] to text that it has truncated.
 pub const ELLIPSIS: &str = "\u{2026}";
-/// Bytes at the beginning of a secret that are searched for. No credential is longer.
+/// Only this many leading bytes of a secret are searched for. No credential can be longer.
 pub const LONGEST: usize = HEADER_BYTES;
-/// Headers without secrets.
+/// Headers whose values are never treated as secrets.
 const OPEN_HEADERS: [&str; 12] = [
     "accept",
     "accept-charset",
@@ -60,12 +62,13 @@ const OPEN_HEADERS: [&str; 12] = [
     "user-agent",
 ];
 
-/// Whether results may repeat the value of this header.
+/// Returns `true` if the header's value may appear unredacted in results.
 pub fn is_open_header(name: &str) -> bool {
     OPEN_HEADERS.iter().any(|open| name.eq_ignore_ascii_case(open))
 }
 
-/// The first `limit` characters of `text`, on one line.
+/// Returns the first `limit` characters of `text` as a single line, with an ellipsis if it was
+/// truncated.
 pub fn excerpt(text: &str, limit: usize) -> String {
     let line = |c: char| if c.is_control() { ' ' } else { c };
     let mut cut: String = text.chars().take(limit).map(line).collect();
@@ -75,7 +78,7 @@ pub fn excerpt(text: &str, limit: usize) -> String {
     cut
 }
 
-/// Every encoding of some secrets, and the text that replaces them.
+/// Replaces a set of known secrets with a mask, in any of their common encodings.
 #[derive(Debug)]
 pub struct Redactor {
     forms: Vec<Vec<u8>>,
@@ -83,7 +86,7 @@ pub struct Redactor {
 }
 
 impl Redactor {
-    /// Prepares the search for `secrets`.
+    /// Creates a redactor that replaces `secrets` with `mask`.
     pub fn new(secrets: impl IntoIterator<Item = impl AsRef<[u8]>>, mask: &'static str) -> Self {
         let mut forms = Vec::new();
         for secret in secrets {
@@ -95,12 +98,13 @@ impl Redactor {
         Self { forms, mask }
     }
 
-    /// Returns `text` without secrets. `cuts` are the places where it was cut, in ascending order.
+    /// Redacts `text`. `truncation_points` are the byte offsets at which it was truncated, in
+    /// ascending order.
     pub fn text(&self, text: &str, cuts: &[usize]) -> String {
         String::from_utf8_lossy(&self.bytes(text.as_bytes(), cuts)).into_owned()
     }
 
-    /// Like [`Self::text`], for bytes.
+    /// Like [`Self::redact`], but for arbitrary bytes.
     pub fn bytes(&self, text: &[u8], cuts: &[usize]) -> Vec<u8> {
         self.mask_ranges(text, &self.find_secrets(text, cuts))
     }
@@ -112,6 +116,7 @@ impl Redactor {
             find(form, text, cuts, &mut found);
         }
         found.sort_unstable_by_key(|range| range.start);
+
         found
     }
 
@@ -129,7 +134,7 @@ impl Redactor {
         out
     }
 
-    /// The runs of [`PIECE`] bytes in `text` that a secret has too.
+    /// Returns every window of [`MIN_FRAGMENT_BYTES`] in `text` that also occurs in a secret.
     fn pieces(&self, text: &[u8]) -> Vec<Range<usize>> {
         let mut known: Vec<u128> = runs(text).collect();
         if known.is_empty() {
@@ -137,25 +142,28 @@ impl Redactor {
         }
         known.sort_unstable();
         known.dedup();
+
         let mut is_secret = vec![false; known.len()];
         for run in self.forms.iter().flat_map(|form| runs(form)) {
             if let Ok(index) = known.binary_search(&run) {
                 is_secret[index] = true;
             }
         }
+
         let has = |run: &u128| known.binary_search(run).is_ok_and(|index| is_secret[index]);
         let found = runs(text).enumerate().filter(|(_, run)| has(run));
         found.map(|(start, _)| start..start + PIECE).collect()
     }
 }
 
-/// Every run of [`PIECE`] bytes, as a number.
+/// Returns each window of [`MIN_FRAGMENT_BYTES`] in `text`, packed into an integer.
 fn runs(text: &[u8]) -> impl Iterator<Item = u128> {
     text.array_windows().map(|run| u128::from_ne_bytes(*run))
 }
 
-/// Adds the places in `text` with the secret `form`, or with its beginning before a cut. Checks
-/// each possible place only once, so the time is limited for every text.
+/// Appends to `matches` each occurrence of `secret`, and each prefix of it that ends at a
+/// truncation point. Every position is examined at most once, which bounds the running time for any
+/// input.
 fn find(form: &[u8], text: &[u8], cuts: &[usize], found: &mut Vec<Range<usize>>) {
     let Some(beginning) = form.get(..SHORTEST) else { return };
     let finder = memmem::Finder::new(beginning);
@@ -166,8 +174,9 @@ fn find(form: &[u8], text: &[u8], cuts: &[usize], found: &mut Vec<Range<usize>>)
             from = start + form.len();
             continue;
         }
-        // A match up to one cut includes the match up to the cut before, so the search ends at the
-        // first cut that does not match.
+
+        // Stop at the first truncation point that does not match, because no later one can match
+        // either.
         let first = cuts.partition_point(|cut| *cut < start + SHORTEST);
         let begun = cuts[first..].iter().take_while(|cut| form.starts_with(&text[start..**cut]));
         if let Some(end) = begun.last() {

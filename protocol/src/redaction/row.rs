@@ -1,4 +1,4 @@
-//! Hides the secrets that a target has chosen, in a result of any kind.
+//! Redacts secrets issued by a target from check results of any kind.
 
 use super::failure::redact_credentials;
 use super::message::redact_words;
@@ -8,7 +8,8 @@ use crate::legacy::redact_message;
 use crate::limits::{DETAIL_TEXT_BYTES, MESSAGE_BYTES, SAMPLE_BYTES};
 use crate::wire::{ResultRow, fact};
 
-/// The agent does this before a row leaves its host. The control plane does it for older agents.
+/// Redacts a result row in place. Agents call this before sending a row, and the control plane
+/// calls it on behalf of older agents.
 pub fn redact_row(row: &mut ResultRow) {
     // An agent that sends failure details has already redacted the row, and its wording is unknown.
     if row.details.as_ref().is_none_or(|details| details.failure_json.is_empty()) {
@@ -28,10 +29,12 @@ pub fn redact_failed_row(row: &mut ResultRow, mut message: FailureMessage) {
 
 /// Redacts the row. Secrets found in its sample are also masked in `failure`.
 fn redact_fields(row: &mut ResultRow, failure: Option<&mut FailureMessage>) {
-    // The control plane refuses such a row, and the search would take long.
+    // Skip oversized rows, which would be slow to scan and are rejected by the control plane
+    // anyway.
     if row.sample.len() > SAMPLE_BYTES || row.message.len() > MESSAGE_BYTES {
         return;
     }
+
     if let Some(copies) = copies(&row.sample) {
         if let Some(failure) = failure {
             copies.redact_failure(failure);
@@ -43,12 +46,14 @@ fn redact_fields(row: &mut ResultRow, failure: Option<&mut FailureMessage>) {
             header.value = copies.text(&header.value, &[]);
         }
     }
+
     if let Some(shown) = redact_sample(&row.sample) {
         row.sample = shown.into();
     }
     if let Some(shown) = redact_message(&row.message) {
         row.message = cut(shown, MESSAGE_BYTES);
     }
+
     for fact in row.details.iter_mut().flat_map(|details| &mut details.facts) {
         if let Some(fact::Value::Text(text)) = &mut fact.value
             && text.len() <= DETAIL_TEXT_BYTES
@@ -58,14 +63,15 @@ fn redact_fields(row: &mut ResultRow, failure: Option<&mut FailureMessage>) {
     }
 }
 
-/// The beginning of an answer without secrets. `None` if it has none.
+/// Returns the redacted response sample, or `None` if it contains no secrets.
 pub fn redact_sample(sample: &[u8]) -> Option<Vec<u8>> {
     let text = Some(String::from_utf8_lossy(sample)).filter(|text| !text.is_empty())?;
     let shown = redact_answer(&text);
     (shown != text).then(|| cut(shown, SAMPLE_BYTES).into_bytes())
 }
 
-/// Finds the secrets of a sample where they have no name.
+/// Builds a redactor for the secrets found in `sample`, so that unlabelled copies of them can be
+/// masked too.
 fn copies(sample: &[u8]) -> Option<Redactor> {
     let text = Some(String::from_utf8_lossy(sample)).filter(|text| !text.is_empty())?;
     let spans = answer_secrets::secrets(&text).into_iter();
@@ -73,14 +79,16 @@ fn copies(sample: &[u8]) -> Option<Redactor> {
     (!tokens.is_empty()).then(|| Redactor::new(tokens, MASK))
 }
 
-/// The part of a secret value that may have copies. That of a cookie is between its name and its attributes.
+/// Extracts the part of a secret that may be repeated elsewhere. For a cookie, this is the value
+/// without its name or attributes.
 fn token(value: &str) -> Option<&str> {
     let first = value.trim_matches('"').split(';').next()?;
     let token = first.trim_end_matches('=').rsplit('=').next()?;
     (token.len() >= SHORTEST_TOKEN && !token.contains([' ', '"'])).then_some(token)
 }
 
-/// A mask may be longer than its secret.
+/// Truncates redacted text, which can exceed its limit when a mask is longer than the value it
+/// replaced.
 fn cut(mut text: String, bytes: usize) -> String {
     text.truncate(text.floor_char_boundary(bytes));
     text

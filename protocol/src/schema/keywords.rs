@@ -1,29 +1,31 @@
-//! Finds keywords that JSON Schema does not have. A validator ignores them, so a misspelt one checks nothing.
+//! Detects unknown JSON Schema keywords. Validators ignore them, so a misspelt keyword silently has
+//! no effect.
 
 use super::SHOWN_CHARS;
 use crate::redaction::excerpt;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// The most keywords that are named for one schema.
+/// Maximum number of unknown keywords reported per schema.
 const NAMED: usize = 10;
-/// Keywords whose value is a schema, or a list of them.
+/// Keywords whose value is a schema or an array of schemas.
 const WITH_SCHEMAS: &str = "additionalItems additionalProperties allOf anyOf contains contentSchema \
     else if items not oneOf prefixItems propertyNames then unevaluatedItems unevaluatedProperties";
-/// Keywords with schemas by name.
+/// Keywords whose value maps names to schemas.
 const WITH_NAMES: &str =
     "$defs definitions dependencies dependentSchemas patternProperties properties";
-/// The other keywords of all drafts, and the annotations of OpenAPI.
+/// Keywords without subschemas from all drafts, plus OpenAPI's annotations.
 const PLAIN: &str = "$anchor $comment $dynamicAnchor $id $recursiveAnchor $ref $schema $vocabulary \
     const contentEncoding contentMediaType default dependentRequired deprecated description \
     discriminator enum example examples exclusiveMaximum exclusiveMinimum externalDocs format id \
     maxContains maxItems maxLength maxProperties maximum minContains minItems minLength \
     minProperties minimum multipleOf pattern readOnly required title type uniqueItems writeOnly xml";
 
-/// A phrase for each unknown keyword. Extensions that begin with `x-` are meant to be unknown.
+/// Returns a warning for each unknown keyword, ignoring `x-` extensions.
 pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
     let is_among = |words: &str, keyword: &str| words.split(' ').any(|word| word == keyword);
     let (mut open, mut unknown) = (vec![(root, "#".to_owned())], BTreeMap::new());
+
     while let Some((schema, at)) = open.pop() {
         for (keyword, value) in schema.as_object().into_iter().flatten() {
             match value {
@@ -42,6 +44,7 @@ pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
             }
         }
     }
+
     unknown.into_iter().take(NAMED).map(|(keyword, at)| phrase(keyword, &at)).collect()
 }
 

@@ -1,12 +1,13 @@
-//! Says where a value breaks a schema. The validator's own texts quote the value, which may be secret.
+//! Formats schema violations. The validator's own messages are not used, because they quote the
+//! value, which may be secret.
 
 use crate::redaction::excerpt;
 use boon::{ErrorKind, InstanceToken, ValidationError};
 
-/// Characters of a field's name in a message.
+/// Maximum number of characters of a field name to include in a message.
 const NAME_CHARS: usize = 60;
 
-/// `$.items[3].price is string, expected number`.
+/// Describes a violation, for example `$.items[3].price is string, expected number`.
 pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
     let cause = cause(error);
     let mut path = "$".to_owned();
@@ -16,6 +17,7 @@ pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
             InstanceToken::Item(index) => format!("[{index}]"),
         };
     }
+
     let first = |name: Option<&str>| excerpt(name.unwrap_or_default(), NAME_CHARS);
     match &cause.kind {
         ErrorKind::Type { got, want } => {
@@ -37,12 +39,15 @@ pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
     }
 }
 
-/// The error that lies deepest in the value. Of several choices, that one came nearest. The order
-/// makes the message the same for every check of the same answer.
+/// Returns the most deeply nested error. For `anyOf` and `oneOf`, this comes from the branch that
+/// was closest to matching.
+///
+/// Ties are broken deterministically, so the same response always produces the same message.
 fn cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<'s, 'v> {
     let depth = |error: &ValidationError<'_, '_>| error.instance_location.tokens.len();
     let is_choice = matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_));
     let causes = || error.causes.iter().filter(|one| !super::rounding::explains(one));
+
     let distance = |one| if is_choice { wrong_tags(one, depth(error) + 1) } else { 0 };
     let least = causes().map(distance).min();
     let nearest =
@@ -53,20 +58,22 @@ fn cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<
                 one.schema_url,
             )
         });
+
     let says_more = |one: &&ValidationError<'_, '_>| {
         !is_choice || depth(one) > depth(error) || !matches!(one.kind, ErrorKind::Type { .. })
     };
     nearest.filter(says_more).unwrap_or(error)
 }
 
-/// Counts the fields at `depth` that differ from their only allowed value, such as a `kind`. They
-/// show that the answer means another branch of a choice.
+/// Counts the discriminator fields at `depth`, such as `kind`, that differ from their only allowed
+/// value. A mismatch suggests that the response was meant for another branch of the union.
 fn wrong_tags(error: &ValidationError<'_, '_>, depth: usize) -> usize {
     let is_tag = match &error.kind {
         ErrorKind::Const { .. } => true,
         ErrorKind::Enum { want } => want.len() == 1,
         _ => false,
     };
+
     let below = error.causes.iter().map(|one| wrong_tags(one, depth));
     match error.instance_location.tokens.len() {
         own if own > depth => 0,

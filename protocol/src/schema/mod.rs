@@ -1,6 +1,7 @@
-//! Contracts: a JSON Schema that an answer must satisfy.
+//! Validates responses against a JSON Schema.
 //!
-//! The crate `boon` validates. It has no limit for its work, so `work.rs` counts the steps first.
+//! Validation is performed by the `boon` crate, which has no cost limit, so `cost.rs` estimates the
+//! number of steps beforehand.
 
 mod keywords;
 mod message;
@@ -16,19 +17,20 @@ pub use patterns::is_pattern;
 use serde_json::Value;
 use work::{Bound, Graph};
 
-/// Nothing is loaded from there. The compiler only needs a name.
+/// The URI under which the schema is registered with the compiler. It is never fetched.
 const LOCATION: &str = "urn:hyperverge:schema";
-/// Characters of a part of the schema in a refusal.
+/// Maximum number of characters of a schema to quote in an error message.
 const SHOWN_CHARS: usize = 120;
 
-/// `true` at the root of a schema makes `format` a rule. Since draft 2019-09, it is only a note.
+/// Setting this root keyword to `true` enforces `format`, which has been only an annotation since
+/// draft 2019-09.
 pub const CHECK_FORMATS: &str = "x-check-formats";
 
 pub(crate) fn checks_formats(source: &Value) -> bool {
     source[CHECK_FORMATS] == true
 }
 
-/// Why a schema is refused. The text continues a sentence that begins with the field's name.
+/// An error compiling a schema. The message is worded to follow a field name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SchemaRule {
     #[error("must be a JSON Schema, written as an object")]
@@ -64,7 +66,7 @@ impl std::fmt::Debug for Schema {
 }
 
 impl Schema {
-    /// Compiles `source`. Without `$schema`, it is of draft 2020-12.
+    /// Compiles `source`, defaulting to draft 2020-12 if it has no `$schema`.
     pub fn compile(source: &Value) -> Result<Self, SchemaRule> {
         if !source.is_object() {
             return Err(SchemaRule::NotAnObject);
@@ -73,12 +75,14 @@ impl Schema {
             return Err(SchemaRule::TooLarge);
         }
         let graph = Graph::new(source)?;
+
         let (mut compiler, mut compiled) = (Compiler::new(), Schemas::new());
-        // The default loader reads files.
+        // Replace the default loader, which can read local files.
         compiler.use_loader(Box::new(SchemeUrlLoader::new()));
         if checks_formats(source) {
             compiler.enable_format_assertions();
         }
+
         let root = stacker::grow(work::STACK_BYTES, || {
             compiler.add_resource(LOCATION, source.clone()).map_err(invalid)?;
             compiler.compile(LOCATION, &mut compiled).map_err(invalid)
@@ -86,13 +90,16 @@ impl Schema {
         Ok(Self { compiled, root, bound: graph.bound(), graph })
     }
 
-    /// Checks `answer`. The message names the path and the rule, never the value.
+    /// Validates `instance`. The error message includes the path and the violated keyword, but
+    /// never the value.
     pub fn judge(&self, answer: &Value) -> Result<(), String> {
         self.judge_parsed(answer, usize::MAX, SCHEMA_STEPS)
     }
 
-    /// Like [`Self::judge`], within `steps`, for an answer whose text has at most `bytes`. A short
-    /// one is faster.
+    /// Like [`Self::validate`], but limited to `max_steps`.
+    ///
+    /// `source_len` is an upper bound on the length of the instance's JSON text, which enables a
+    /// fast path for small responses.
     pub fn judge_parsed(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), String> {
         self.verify(answer, bytes, steps).map_err(|violation| violation.to_string())
     }
@@ -104,6 +111,7 @@ impl Schema {
             let problem = format!("is too large for the schema: given up after {steps} steps");
             return Err(Observed::SchemaViolation { problem });
         };
+
         stacker::maybe_grow(depth * work::FRAME_BYTES, work::STACK_BYTES, || {
             match self.compiled.validate(answer, self.root) {
                 Err(error) if !rounding::explains(&error) => {

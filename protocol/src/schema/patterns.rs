@@ -1,23 +1,25 @@
-//! The regular expressions of a schema.
+//! Limits on the regular expressions in a schema.
 
 use super::{SHOWN_CHARS, Schema, SchemaRule};
 use crate::limits::PATTERNS_COMPILED_BYTES;
 use crate::pattern::{Pattern, PatternRule};
 use crate::redaction::excerpt;
 
-/// Whether a schema may have this `pattern`.
+/// Returns `true` if `source` is allowed as a schema's `pattern`.
 pub fn is_pattern(source: &str) -> bool {
     Schema::compile(&serde_json::json!({ "pattern": source })).is_ok()
 }
 
-/// The compiled size of the patterns so far.
+/// Tracks the total compiled size of a schema's patterns.
 #[derive(Debug, Default)]
 pub(super) struct PatternBudget(usize);
 
 impl PatternBudget {
-    /// Counts a pattern, and returns the steps that it needs for 32 bytes of text.
+    /// Charges a pattern to the budget, and returns its matching cost in steps per 32 bytes of
+    /// input.
     pub(super) fn add(&mut self, source: &str) -> Result<u64, SchemaRule> {
-        // In a schema, these classes have only ASCII, and are much smaller than ours.
+        // Replace `\w`, `\d` and `\s` before measuring. They are ASCII-only in JSON Schema, and so
+        // compile much smaller than their Unicode versions.
         let ascii = ['w', 'd', 's', 'W', 'D', 'S']
             .iter()
             .fold(source.to_owned(), |text, class| text.replace(&format!("\\{class}"), r"\x30"));
@@ -26,11 +28,13 @@ impl PatternBudget {
             Err(PatternRule::Length) if source.is_empty() => return Ok(1),
             Err(_) => return Err(SchemaRule::Pattern(excerpt(source, SHOWN_CHARS))),
         };
+
         self.0 += pattern.compiled_bytes();
         if self.0 > PATTERNS_COMPILED_BYTES {
             return Err(SchemaRule::Pattern(excerpt(source, SHOWN_CHARS)));
         }
-        // The engine seldom has all its states active at once.
+
+        // Discount the worst case, because the engine rarely has all its states active at once.
         Ok(1 + pattern.steps(32) as u64 / 16)
     }
 }

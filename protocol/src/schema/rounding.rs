@@ -1,8 +1,9 @@
-//! `boon` divides floats for `multipleOf`, so it takes 19.99 for no multiple of 0.01.
+//! Works around `boon` using floating-point division for `multipleOf`, which makes it reject 19.99
+//! as a multiple of 0.01.
 
 use boon::{ErrorKind, ValidationError};
 
-/// Whether the value would pass with exact decimal numbers.
+/// Returns `true` if the value would have been valid with exact decimal arithmetic.
 pub(super) fn explains(error: &ValidationError<'_, '_>) -> bool {
     match &error.kind {
         ErrorKind::MultipleOf { got, want } => {

@@ -1,7 +1,7 @@
-//! Counts the most steps that a validation can take, before it begins.
+//! Estimates the worst-case cost of a validation before running it.
 //!
-//! References can double the work at each level, of the schema or of the answer. The count assumes
-//! that every subschema that may apply does apply.
+//! References can double the work at each level of the schema or the response. The estimate assumes
+//! that every subschema that could apply does apply.
 
 use super::patterns::PatternBudget;
 use super::{SHOWN_CHARS, SchemaRule};
@@ -11,26 +11,29 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// The stack that the validator needs for one level, without optimisation.
+/// Stack space that the validator needs per nesting level in an unoptimised build.
 pub(super) const FRAME_BYTES: usize = 24 * 1024;
 pub(super) const STACK_BYTES: usize = 2 * SCHEMA_DEPTH * FRAME_BYTES;
 
-/// A schema that nests deeper has no [`Bound`], which would reserve too much stack for each answer.
+/// Maximum schema depth for which a [`CostBound`] is computed. A deeper bound would reserve too
+/// much stack for every response.
 const BOUND_DEPTH: usize = 32;
 
-/// Keywords with subschemas for the same value, for each field, and for each item.
+/// Keywords whose subschemas apply to the same value as their parent.
 const SAME: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
+/// Keywords whose subschemas apply to each property of an object.
 const FIELDS: [&str; 2] = ["unevaluatedProperties", "propertyNames"];
+/// Keywords whose subschemas apply to each item of an array.
 const ITEMS: [&str; 5] =
     ["items", "prefixItems", "additionalItems", "unevaluatedItems", "contains"];
-/// Their meaning depends on the way that led to them.
+/// Dynamic references, which are rejected because their target depends on the evaluation path.
 const DYNAMIC: [&str; 2] = ["$dynamicRef", "$recursiveRef"];
 
-/// One subschema. The numbers are positions in [`Graph`].
+/// A subschema. Its children are stored as indices into the [`SchemaGraph`].
 #[derive(Debug, Default)]
 struct Node {
     steps: u64,
-    /// For each 32 bytes of a text, or of a field's name.
+    /// Cost per 32 bytes of a string value or property name.
     text_steps: u64,
     same: Vec<usize>,
     named: BTreeMap<String, usize>,
@@ -39,11 +42,12 @@ struct Node {
     items: Vec<usize>,
 }
 
-/// The subschemas that the root, which is the first, leads to.
+/// All subschemas reachable from the root, which is at index 0.
 #[derive(Debug)]
 pub(super) struct Graph(Vec<Node>);
 
-/// The most work for any answer. With it, the steps for a short answer need no counting.
+/// An upper bound on the cost of validating any response, which lets small responses skip step
+/// counting.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Bound {
     steps_per_byte: u64,
@@ -51,7 +55,8 @@ pub(super) struct Bound {
 }
 
 impl Bound {
-    /// How deep a validation nests at most. `None` if `bytes` of JSON may take too many steps.
+    /// Returns the maximum validation depth, or `None` if `bytes` of JSON could exceed the step
+    /// budget.
     pub(super) fn depth_for(self, bytes: usize) -> Option<usize> {
         (self.steps_per_byte.saturating_mul(bytes as u64) <= SCHEMA_STEPS).then_some(self.depth)
     }
@@ -60,10 +65,10 @@ impl Bound {
 struct Builder<'a> {
     root: &'a Value,
     found: Vec<&'a Value>,
-    /// By the address of the subschema.
+    /// Maps each subschema's memory address to its index.
     positions: BTreeMap<*const Value, usize>,
     patterns: PatternBudget,
-    /// Such an id makes the validator look for the target of a reference elsewhere.
+    /// Whether the schema has a nested `$id`, which changes how the validator resolves references.
     has_inner_id: bool,
 }
 
@@ -74,23 +79,28 @@ impl Graph {
         let (found, positions, patterns) = (Vec::new(), BTreeMap::new(), PatternBudget::default());
         let mut builder = Builder { root, found, positions, patterns, has_inner_id };
         builder.position(root);
+
         let mut nodes = Vec::new();
         while let Some(schema) = builder.found.get(nodes.len()).copied() {
             nodes.push(builder.node(schema)?);
         }
-        // A loop shows with any value. So does a schema that is too costly for the smallest answer.
+
+        // Walk every subschema with `null` to detect reference cycles, and schemas that are too
+        // expensive even for the smallest response.
         let (graph, mut walk) = (Self(nodes), Walk::within(SCHEMA_STEPS));
         let ends = (0..graph.0.len()).try_for_each(|at| walk.visit(&graph, at, &Value::Null, 0));
         ends.map(|()| graph).ok_or(SchemaRule::TooMuchWork)
     }
 
-    /// How deep a validation of `value` nests. `None` if it may take too many steps.
+    /// Returns the nesting depth reached when validating `value`, or `None` if that could exceed
+    /// `max_steps`.
     pub(super) fn depth_of(&self, value: &Value, steps: u64) -> Option<usize> {
         let mut walk = Walk::within(steps);
         walk.visit(self, 0, value, 0).map(|()| walk.deepest + 1)
     }
 
-    /// `None` if the schema is recursive or nests deeply.
+    /// Computes the schema's cost bound. Returns `None` if the schema is recursive or deeply
+    /// nested.
     pub(super) fn bound(&self) -> Option<Bound> {
         self.bound_of(0, BOUND_DEPTH, &mut vec![None; self.0.len()])
     }
@@ -99,6 +109,7 @@ impl Graph {
         if let Some(bound) = known[at] {
             return (bound.depth <= levels).then_some(bound);
         }
+
         let (node, levels, mut deepest) = (&self.0[at], levels.checked_sub(1)?, 0);
         let mut sum = |all: &[usize]| {
             all.iter().try_fold(0_u64, |sum, at| {
@@ -107,12 +118,15 @@ impl Graph {
                 sum.checked_add(below.steps_per_byte)
             })
         };
+
         let mut field = 0;
         for at in node.named.values().chain(&node.unnamed) {
             field = field.max(sum(&[*at])?);
         }
         field = field.checked_add(sum(&node.fields)?)?;
-        // Each byte belongs to the value itself, to one field or to one item.
+
+        // Take the maximum, because each byte belongs to only one of: the value itself, a property
+        // or an item.
         let costliest = (node.steps + node.text_steps).max(field).max(sum(&node.items)?);
         let steps_per_byte = costliest.checked_add(sum(&node.same)?)?;
         known[at] = Some(Bound { steps_per_byte, depth: deepest + 1 });
@@ -128,7 +142,8 @@ impl<'a> Builder<'a> {
         })
     }
 
-    /// The subschemas of these keywords, each of which has one or a list.
+    /// Returns the indices of the subschemas under `keywords`, each of which may hold a schema or
+    /// an array of schemas.
     fn below(&mut self, schema: &'a Value, keywords: &[&str]) -> Vec<usize> {
         let values = keywords.iter().filter_map(|keyword| schema.get(keyword));
         let all =
@@ -140,6 +155,7 @@ impl<'a> Builder<'a> {
         if let Some(keyword) = DYNAMIC.into_iter().find(|keyword| schema.get(keyword).is_some()) {
             return Err(SchemaRule::Keyword(keyword));
         }
+
         let entries = |keyword: &str| schema[keyword].as_object().into_iter().flatten();
         let listed = |keyword: &str| schema[keyword].as_array().map_or(0, Vec::len) as u64;
         let mut node = Node {
@@ -153,12 +169,14 @@ impl<'a> Builder<'a> {
             fields: self.below(schema, &FIELDS),
             items: self.below(schema, &ITEMS),
         };
+
         let dependent = entries("dependentSchemas").chain(entries("dependencies"));
         node.same.extend(dependent.map(|(_, it)| self.position(it)));
         if let Some(reference) = schema["$ref"].as_str() {
             let target = self.resolve(reference)?;
             node.same.push(self.position(target));
         }
+
         for (pattern, below) in entries("patternProperties") {
             node.text_steps += self.patterns.add(pattern)?;
             node.fields.push(self.position(below));
@@ -166,7 +184,9 @@ impl<'a> Builder<'a> {
         if let Some(pattern) = schema["pattern"].as_str() {
             node.text_steps += self.patterns.add(pattern)?;
         }
-        // `uniqueItems` reads everything below the list. `null` stands for a subschema that does.
+
+        // `uniqueItems` reads every nested value. Model this with a `null` subschema that recurses
+        // into all properties and items.
         if schema["uniqueItems"] == true {
             static ANYTHING: Value = Value::Null;
             let anything = self.position(&ANYTHING);
@@ -211,15 +231,16 @@ impl Walk {
 
     fn visit(&mut self, graph: &Graph, at: usize, value: &Value, depth: usize) -> Option<()> {
         let node = &graph.0[at];
-        let text = |text: &str| node.text_steps * text.len() as u64 / 32;
-        self.steps += node.steps + value.as_str().map_or(0, text);
+        let string_cost = |string: &str| node.text_steps * string.len() as u64 / 32;
+        self.steps += node.steps + value.as_str().map_or(0, string_cost);
         self.deepest = self.deepest.max(depth);
         if self.steps > self.most_steps || depth >= SCHEMA_DEPTH {
             return None;
         }
+
         node.same.iter().try_for_each(|at| self.visit(graph, *at, value, depth + 1))?;
         for (name, field) in value.as_object().into_iter().flatten() {
-            self.steps += node.text_steps + text(name);
+            self.steps += node.text_steps + string_cost(name);
             let own = node.named.get(name).or(node.unnamed.as_ref());
             let mut all = own.into_iter().chain(&node.fields);
             all.try_for_each(|at| self.visit(graph, *at, field, depth + 1))?;
@@ -257,6 +278,7 @@ mod tests {
             json!({ "": 0, "a": 0 }),
             json!({ "a": long, long.clone(): [] }),
         ];
+
         for schema in &schemas {
             let graph = Graph::new(schema).unwrap();
             let bound = graph.bound().unwrap();

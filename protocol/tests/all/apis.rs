@@ -1,4 +1,5 @@
-//! Tokens, schemas, placeholders, times and parts of texts.
+//! Tests for API monitoring features: OAuth tokens, schemas, placeholders, and time and string
+//! functions.
 
 use hyperverge_protocol::expression::{Expression, Facts};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -25,6 +26,7 @@ fn flow(steps: Value) -> Value {
 fn only_monitors_with_new_options_need_new_agents() {
     let oauth2 = json!({ "token_url": "https://b.example/", "client_id": "a", "client_secret": "b", "scopes": "x y" });
     let take = json!({ "name": "a", "path": "/", "take": { "uuid": "response.body" } });
+
     for (fields, needs) in [
         (json!({ "http": { "auth": { "oauth2": oauth2 } } }), true),
         (json!({ "kind": "websocket", "http": { "auth": { "bearer": "a" } } }), true),
@@ -52,6 +54,7 @@ fn mistakes_name_their_field() {
         step.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         flow(json!([step]))
     };
+
     for (fields, field) in [
         (step(json!({ "url": "https://b.example/" })), "flow.steps[0].path"),
         (step(json!({ "path": "", "url": "https://{{uuid}}.example/" })), "flow.steps[0].url"),
@@ -76,6 +79,7 @@ fn expressions_know_times_values_and_parts_of_texts() {
     let body = br#"{"id": 7, "html": "<i name=\"csrf\" value=\"a/b\">"}"#;
     let facts =
         Facts::new(&seen, &[], body, false, 1_767_225_600_000).with_values(values.as_object());
+
     for source in [
         "now == timestamp('2026-01-01T01:00:00+01:00') && now == timestamp('2026-01-01')",
         "now == timestamp(1767225600) && now == timestamp(1767225600000) && now == timestamp('1767225600')",
@@ -102,6 +106,7 @@ fn schema_message_names_path_and_rule_but_no_value() {
     let schema =
         Schema::compile(&json!({ "items": { "$ref": "#/$defs/item" }, "$defs": { "item": item } }))
             .unwrap();
+
     assert_eq!(schema.judge(&json!([{ "id": 1, "next": { "id": 2, "next": null } }])), Ok(()));
     for (item, message) in [
         (json!({ "id": "s3cret" }), "$[0].id is string, expected integer (type)"),
@@ -135,6 +140,7 @@ fn schema_work_is_bounded() {
     for schema in [doubled, json!({ "$ref": "#" })] {
         assert_eq!(Schema::compile(&schema).unwrap_err(), SchemaRule::TooMuchWork);
     }
+
     let nested = (0..120).fold(json!(1), |inner, _| json!([inner]));
     let judged =
         Schema::compile(&json!({ "items": twice("#".to_owned()) })).unwrap().judge(&nested);

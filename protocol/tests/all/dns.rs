@@ -1,4 +1,4 @@
-//! Monitors of kind `dns` as people write them, and what is refused in them.
+//! Validation tests for DNS monitors.
 
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
@@ -73,6 +73,7 @@ fn a_target_is_a_name_to_ask_about() {
     for (target, sentence) in cases {
         refused(json!({ "target": target }), sentence);
     }
+
     let long = format!("{}.example", "a".repeat(64));
     refused(
         json!({ "target": long }),
@@ -98,6 +99,7 @@ fn a_server_fits_its_transport() {
     refused(server("169.254.169.254", "udp"), "dns.server must not be a cloud metadata service");
     refused(server("a:0", "udp"), "dns.server must have a port of 1 to 65535");
     refused(server(&"a".repeat(2_049), "udp"), "dns.server must be at most 2048 bytes");
+
     for transport in ["tls", "https", "quic"] {
         refused(
             json!({ "dns": { "transport": transport } }),
@@ -134,6 +136,7 @@ fn what_an_answer_must_be_can_be_one() {
         expect(json!({ "rcode": vec!["NOERROR"; 33] })),
         "expect.rcode must be at most 32 codes",
     );
+
     refused(
         expect(json!({ "answers": ["192.0.2.1", "www.example.com"] })),
         "expect.answers[1] must be the data of a record of type A, such as 192.0.2.1",
@@ -154,6 +157,7 @@ fn what_an_answer_must_be_can_be_one() {
         expect(json!({ "authority": ["ns1.example.com x"] })),
         "expect.authority[0] must be the data of a record of type SOA, such as ns1.example.com. admin.example.com. 2024010100 7200 900 1209600 300",
     );
+
     for ttl in ["0s", "500ms", "1500ms", "2147483648s", "100000d"] {
         let sentence = "must be whole seconds, 1s to 2147483647s";
         refused(expect(json!({ "ttl": ttl })), &format!("expect.ttl {sentence}"));

@@ -1,4 +1,4 @@
-//! What the documentation shows must be taken as it stands there.
+//! Checks that the documentation's examples are valid exactly as written.
 
 use hyperverge_protocol::expression::Expression;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -29,7 +29,7 @@ fn every_kind_is_documented() {
 #[test]
 fn every_assertion_in_the_documentation_is_accepted() {
     let text = page("reference/assertions");
-    // No agent checks a job, so it has nothing to assert.
+    // Heartbeat monitors are not run by agents, so they do not support assertions.
     for kind in Kind::ALL.into_iter().filter(|kind| *kind != Kind::Heartbeat) {
         let word = format!("`{}`", kind.as_str());
         let in_table = text.lines().filter_map(|line| {
@@ -38,6 +38,7 @@ fn every_assertion_in_the_documentation_is_accepted() {
             kinds.split(", ").any(|one| one == word).then_some(source)
         });
         let in_blocks = blocks(&text, "cel").filter(|_| kind == Kind::Http).flat_map(str::lines);
+
         let mut examples = in_table.chain(in_blocks).peekable();
         assert!(examples.peek().is_some(), "the page shows none for {word}");
         for source in examples {
@@ -47,7 +48,7 @@ fn every_assertion_in_the_documentation_is_accepted() {
     }
 }
 
-/// A new fact must be documented.
+/// Fails if a fact is added without documentation.
 #[test]
 fn every_name_of_an_expression_is_documented() {
     let text = page("reference/assertions");
@@ -61,7 +62,7 @@ fn page(name: &str) -> String {
     std::fs::read_to_string(path).expect("the page")
 }
 
-/// The blocks of `text` in this language.
+/// Returns the fenced code blocks in `text` that are tagged with `language`.
 fn blocks<'a>(text: &'a str, language: &str) -> impl Iterator<Item = &'a str> {
     let fence = format!("```{language}\n");
     let begins: Vec<&str> = text.split(&fence).skip(1).collect();

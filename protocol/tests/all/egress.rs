@@ -1,4 +1,4 @@
-//! The egress rules against everything known to have slipped past a guard somewhere.
+//! Tests the egress rules against known SSRF filter bypasses.
 
 use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy, UrlRule, parse_url};
 use proptest::prelude::*;
@@ -12,7 +12,7 @@ fn policy(allow: &[&str]) -> EgressPolicy {
     EgressPolicy { allow: allow.iter().map(|text| text.parse().expect(text)).collect() }
 }
 
-/// Refuses nothing but metadata.
+/// Returns a policy that rejects only metadata services.
 fn wide_open() -> EgressPolicy {
     policy(&["0.0.0.0/0", "::/0"])
 }
@@ -75,6 +75,7 @@ fn texts_that_are_no_target() {
         assert_eq!(parse_url(text).expect_err(text), rule, "{text:?}");
         assert!(rule.to_string().starts_with("must "), "{rule}");
     }
+
     let long = format!("http://{}.example/", "a".repeat(64));
     assert_eq!(parse_url(&long), Err(UrlRule::HostName));
     let long = format!("http://{}example/", "abcdefg.".repeat(32));
@@ -97,7 +98,7 @@ fn texts_that_are_a_target() {
     }
 }
 
-/// What a host written in a URL comes to under `policy`.
+/// Parses `host` as part of a URL and checks it against `policy`.
 fn judge_host(policy: &EgressPolicy, host: &str) -> Result<Destination, String> {
     let url = parse_url(&format!("http://{host}/")).map_err(|rule| rule.to_string())?;
     policy.judge_url_host(&url).map_err(|rule| rule.to_string())
@@ -324,7 +325,7 @@ fn a_policy_reads_from_configuration() {
 }
 
 proptest! {
-    /// The standard library's own classification is a second opinion on IPv4.
+    /// Cross-checks the IPv4 ranges against the standard library's classification.
     #[test]
     fn nothing_the_standard_library_calls_special_is_public(bits: u32) {
         let address = Ipv4Addr::from_bits(bits);
@@ -378,7 +379,7 @@ proptest! {
         }
     }
 
-    /// Parsing never panics, and what passes is always http or https.
+    /// Parsing never panics, and only accepts `http` and `https` URLs.
     #[test]
     fn no_text_panics(text in any::<String>()) {
         for text in [text.clone(), format!("http://{text}")] {

@@ -1,5 +1,5 @@
-//! Every field of `expect`, `warn` and `assert` out of its range, and where it
-//! does not belong, with the rule it breaks.
+//! Tests the errors for `expect`, `warn` and `assert` fields that are out of range or do not apply
+//! to the monitor's kind.
 
 use hyperverge_protocol::limits;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -14,6 +14,7 @@ fn minimal(kind: Kind) -> Value {
         Kind::Flow => "https://example.com/",
         _ => "example.com",
     };
+
     let mut spec = json!({ "name": "a", "kind": kind.as_str(), "target": target });
     if kind == Kind::Udp {
         spec["udp"] = json!({ "send": "x" });
@@ -34,6 +35,7 @@ fn problems(kind: Kind, section: &str, field: &str, value: &Value) -> Vec<String
     } else {
         spec[section] = json!({ field: value });
     }
+
     match MonitorSpec::from_json(spec.to_string().as_bytes()) {
         Ok(_) => Vec::new(),
         Err(problems) => problems.iter().map(ToString::to_string).collect(),
@@ -42,7 +44,7 @@ fn problems(kind: Kind, section: &str, field: &str, value: &Value) -> Vec<String
 
 const REGEX_BOMB: &str = "(a{1000}){1000}";
 
-/// Each case has a kind, a section, a field, its value, and the problem that names the rule.
+/// Asserts that each `(kind, section, field, value, expected error)` case is rejected.
 fn assert_refused<const N: usize>(cases: [(Kind, &str, &str, Value, &str); N]) {
     for (kind, section, field, value, sentence) in cases {
         let found = problems(kind, section, field, &value);
@@ -277,6 +279,7 @@ fn a_rule_for_what_the_kind_never_sees_is_refused() {
         ("warn", "jitter", json!("5ms"), Kind::Icmp),
         ("warn", "ttl", json!("5m"), Kind::Dns),
     ];
+
     for (section, field, value, owner) in fields {
         for kind in Kind::ALL {
             let found = problems(kind, section, field, &value);
@@ -303,6 +306,7 @@ fn a_section_of_another_kind_is_refused() {
         ("dns", json!({ "record": "MX" }), Kind::Dns),
         ("ntp", json!({ "expect": { "stratum": 3 } }), Kind::Ntp),
     ];
+
     for (section, value, owner) in sections {
         for kind in Kind::ALL {
             let found = problems(kind, section, "", &value);
@@ -324,7 +328,7 @@ fn rules_of_a_body_are_refused_where_there_is_none() {
     }
 }
 
-/// Values that no field wants, or only some.
+/// Generates JSON values that are invalid for most or all fields.
 fn odd() -> impl Strategy<Value = Value> {
     let text = prop_oneof![
         Just(String::new()),
@@ -392,7 +396,8 @@ const FIELDS: [(&str, &str); 36] = [
 ];
 
 proptest! {
-    /// Whatever stands in whichever fields, there is a monitor or a list of problems with names.
+    /// Any value in any field must produce either a valid monitor or a non-empty list of error
+    /// messages.
     #[test]
     fn no_specification_panics(
         kind in proptest::sample::select(Kind::ALL.to_vec()),
@@ -448,8 +453,10 @@ fn patterns_have_one_budget_together() {
         let header = |n| (format!("x-{n:02}"), json!(pattern));
         Value::from((0..count).map(header).collect::<serde_json::Map<_, _>>())
     };
+
     let good = http(json!({ "headers": headers(63, "a+"), "body_regex": "a" }), json!([]));
     assert_eq!(good, Vec::<String>::new());
+
     let matches = "response.body.matches('a') || response.body.matches('b')";
     for (expect, assert, field) in [
         (
@@ -465,6 +472,7 @@ fn patterns_have_one_budget_together() {
         let [only] = &*found else { panic!("{field}: {found:?}") };
         assert!(only.starts_with(field) && only.ends_with(rule), "{field}: {only}");
     }
+
     let step = json!({ "expect_regex": "a".repeat(1_000) });
     let steps = json!({ "steps": vec![step; 5] });
     let tcp = json!({ "name": "a", "kind": "tcp", "target": "a.example:25", "tcp": steps });

@@ -1,5 +1,4 @@
-//! Assertions as people write them, what they say when they do not hold, and
-//! what is refused before it can cost anything.
+//! Tests for assertion evaluation, failure messages and compile-time limits.
 
 use hyperverge_protocol::expression::{Expression, Facts, Rule, Uses};
 use hyperverge_protocol::limits;
@@ -22,6 +21,7 @@ fn seen() -> Observation {
     seen.phases.connect = Some(Duration::from_micros(1_500));
     seen.phases.processing = Some(Duration::from_millis(20));
     seen.certificate_expires_s = Some(10 * 86_400);
+
     let details = seen.details_mut();
     details.http = Some(HttpFacts { version: "1.1".to_owned(), ..HttpFacts::default() });
     details.tls = Some(TlsFacts {
@@ -130,12 +130,14 @@ fn what_does_not_hold_names_the_expression_and_the_values_it_saw() {
         "`phases.total < 20 || has(phases.tls)` is false: phases.total is 21.5"
     );
     assert_eq!(says("1 == 2"), "`1 == 2` is false");
+
     let long = judged_with(
         r#"response.json().a == "b""#,
         format!(r#"{{"a": "{}\n\u0007"}}"#, "x".repeat(10_000)).as_bytes(),
     )
     .expect_err("false");
     assert!(long.len() < 200 && long.ends_with("x\u{2026}\""), "{long}");
+
     let control = judged_with(r#"response.json().a == "b""#, br#"{"a": "\u001b[31m\n"}"#);
     assert!(!control.expect_err("false").contains(char::is_control));
 }
@@ -147,6 +149,7 @@ fn what_cannot_be_evaluated_fails_in_plain_words() {
         let prefix = format!("`{source}` has no value: ");
         message.strip_prefix(&prefix).unwrap_or_else(|| panic!("{message}")).to_owned()
     };
+
     assert_eq!(says("response.json().gone == 1"), "response.json().gone is not there");
     assert_eq!(says("response.headers.etag == ''"), "response.headers.etag is not there");
     assert_eq!(says("phases.tls < 100"), "phases.tls is not there");
@@ -186,11 +189,14 @@ fn what_cannot_be_evaluated_fails_in_plain_words() {
         "`int` does not apply to a text that is no number"
     );
     assert_eq!(says("size(response.json().count) == 1"), "`size` does not apply to a number");
+
     let html = judged_with("response.json().a == 1", b"<html>").expect_err("no JSON");
     assert!(html.contains("has no value: the body is not JSON (expected value"), "{html}");
+
     let deep = vec![b'['; 90_000];
     let deep = judged_with("response.json().a == 1", &deep).expect_err("deep");
     assert!(deep.contains("recursion limit"), "{deep}");
+
     let (seen, body) = (seen(), b"{\"a\":");
     let expression = Expression::parse("response.json().a == 1", Kind::Http).expect("good");
     let cut = expression.judge(&Facts::new(&seen, &[], body, true, 0)).expect_err("cut");
@@ -208,6 +214,7 @@ fn the_facts_of_the_other_kinds() {
         let expression = Expression::parse(source, kind).expect(source);
         assert_eq!(expression.judge(&Facts::new(&seen, &[], b"220 ready", false, 0)), Ok(()));
     };
+
     let dns = DnsFacts {
         rcode: "NOERROR".to_owned(),
         answers: vec!["192.0.2.1".to_owned(), "192.0.2.2".to_owned()],
@@ -222,6 +229,7 @@ fn the_facts_of_the_other_kinds() {
            && dns.ttl >= 60 && dns.authoritative && !dns.truncated"#,
         dns,
     );
+
     let icmp = IcmpFacts { sent: 3, received: 2, mean_us: Some(1_500), ..IcmpFacts::default() };
     let icmp = Details { icmp: Some(icmp), ..Details::default() };
     holds(
@@ -229,6 +237,7 @@ fn the_facts_of_the_other_kinds() {
         "icmp.loss <= 34 && icmp.sent == 3 && icmp.received == 2 && icmp.rtt == 1.5 && !has(icmp.jitter)",
         icmp,
     );
+
     holds(Kind::Tcp, r#"tcp.received.startsWith("220 ")"#, Details::default());
     let of = |kind| Expression::parse("response.status == 200", kind).expect_err("refused");
     assert_eq!(
@@ -308,7 +317,8 @@ fn only_what_is_used_need_be_kept() {
     );
 }
 
-/// What would be a bomb: refused, or cheap, and never more than a worker's stack.
+/// Pathological expressions must either be rejected or be cheap, and must not overflow a worker
+/// thread's stack.
 #[test]
 fn bombs_are_refused_before_they_cost_anything() {
     let worker = std::thread::Builder::new().stack_size(2 * 1024 * 1024);
@@ -320,6 +330,7 @@ fn bombs_are_refused_before_they_cost_anything() {
             let times = (limits::ASSERTION_BYTES - inner.len()) / (open.len() + close.len());
             format!("{}{inner}{}", open.repeat(times), close.repeat(times))
         };
+
         let bombs = [
             "(".repeat(1_000),
             "(".repeat(128),
@@ -362,7 +373,9 @@ fn bombs_are_refused_before_they_cost_anything() {
             assert!(bomb.len() <= limits::ASSERTION_BYTES, "{bomb}");
             assert!(Expression::parse(&bomb, Kind::Http).is_err(), "{bomb}");
         }
-        // Pairs of signs cancel out in the parser, and tests are balanced by it.
+
+        // These chains may compile, because the parser cancels out paired unary operators and
+        // balances `&&` and `||` trees.
         for source in [
             repeated("!", |chain| chain + "true"),
             repeated("-", |chain| chain + "1==1"),
@@ -372,6 +385,7 @@ fn bombs_are_refused_before_they_cost_anything() {
             let parsed = Expression::parse(&source, Kind::Http);
             assert!(matches!(parsed, Ok(_) | Err(Rule::Nodes)), "{parsed:?}");
         }
+
         let deepest = format!("{}1{} == 1", "(".repeat(20), ")".repeat(20));
         assert!(Expression::parse(&deepest, Kind::Http).is_ok());
         let chain = format!("{}1 > 40", "1 + ".repeat(40));
@@ -394,20 +408,24 @@ fn an_answer_cannot_make_an_expression_run_on() {
     given_up("response.json().l.all(a, response.json().l == response.json().l)", &many);
     given_up("response.json().l.map(a, response.json().l + response.json().l) == []", &many);
     given_up("response.json().l.all(a, !(1 in response.json().l))", &many);
-    // The budget is spent for good: neither `||` nor another assertion goes on.
+
+    // An exhausted budget is fatal, so neither `||` nor a later assertion can recover from it.
     given_up("response.json().l.all(a, response.json().l.all(b, a == b)) || true", &many);
+
     let long = format!(r#"{{"l": [{}0], "t": "{}"}}"#, "0,".repeat(1_000), "ab".repeat(200_000));
     given_up("response.json().l.all(a, !response.body.contains('abc'))", &long);
     given_up("response.json().l.all(a, !response.json().t.matches('[ab]{20}c'))", &long);
     given_up("response.json().l.map(a, response.json().t + response.json().t) == []", &long);
     given_up("response.json().l.all(a, response.json().t == response.json().t)", &long);
+
     let key = "ab".repeat(100_000);
     let zeros = "0,".repeat(1_000);
     let keys = format!(r#"{{"l": [{zeros}0], "k": "{key}", "m": {{"{key}": 1, "{key}c": 2}}}}"#);
     given_up("response.json().l.all(a, response.json().k in response.json().m)", &keys);
     given_up("response.json().l.all(a, response.json().m[response.json().k] == 1)", &keys);
     given_up("response.json().l.all(a, response.json().m == response.json().m)", &keys);
-    // What is long without being costly is judged.
+
+    // Cheap expressions still succeed on large inputs.
     let once = "response.json().m[response.json().k] == 1";
     assert_eq!(judged_with(once, keys.as_bytes()), Ok(()));
     assert_eq!(judged_with("response.json().l.all(a, a == 0)", many.as_bytes()), Ok(()));

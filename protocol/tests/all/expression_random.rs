@@ -1,5 +1,5 @@
-//! Random expressions: this crate and CEL's own evaluator give the same results.
-//! No expression panics or runs forever.
+//! Property tests for expressions. They check that results match the `cel` crate's evaluator, and
+//! that no expression panics or runs forever.
 
 use cel::{Context, Env, Value};
 use hyperverge_protocol::expression::{Expression, Facts};
@@ -10,7 +10,7 @@ use std::sync::{Arc, LazyLock};
 
 static STANDARD: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
 
-/// `Some` of the value, `None` where there is none.
+/// Evaluates `source` with the `cel` crate. Returns `None` on an evaluation error.
 fn by_the_standard(source: &str) -> Option<bool> {
     let program = STANDARD.compile(source).unwrap_or_else(|errors| panic!("{source}: {errors}"));
     match program.execute(&Context::with_env(Arc::clone(&STANDARD))) {
@@ -31,7 +31,7 @@ fn by_ours(source: &str) -> Option<bool> {
     }
 }
 
-/// Whole numbers; `i` may be a variable of a loop.
+/// Generates integer expressions nested up to `depth` levels.
 fn number(depth: u32) -> BoxedStrategy<String> {
     let leaf = prop_oneof![4 => (0..6i64).prop_map(|n| n.to_string()), 1 => (0..3i64).prop_map(|n| format!("(-{n})"))];
     if depth == 0 {
@@ -185,8 +185,8 @@ proptest! {
         prop_assert_eq!(by_ours(&source), by_the_standard(&source), "{}", source);
     }
 
-    /// Whatever is written, there is an expression or a rule; whatever it is
-    /// given, it ends and says something of bounded length.
+    /// Any token sequence that compiles must finish evaluating, and any failure message must be
+    /// bounded in length.
     #[test]
     fn anything_written_ends(
         words in proptest::collection::vec(proptest::sample::select(WORDS.to_vec()), 0..60),

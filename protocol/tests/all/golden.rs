@@ -1,10 +1,10 @@
-//! Golden bytes: what version 1 of the link looks like on the wire, for ever.
+//! Golden tests that pin the wire format of version 1 of the link protocol.
 //!
-//! Agents that were never updated keep speaking these bytes. Each file under
-//! `golden/v1/` is one message in hexadecimal; it must decode to the value below
-//! and that value must encode to it. A file is never changed once a release
-//! carries it: what changes in the schema gets a new message here and a new
-//! file beside the old ones (the failing test prints its content).
+//! Agents that are never upgraded keep using this format. Each file in `golden/v1/` contains one
+//! hex-encoded message, which must decode to the value below, and vice versa.
+//!
+//! Never modify a file that has been released. For a schema change, add a new message here and a
+//! new file alongside the old ones. The failing test prints the new file's content.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -17,7 +17,7 @@ use prost::Message;
 use std::fmt::Debug;
 use std::path::Path;
 
-/// A field number that no message has: 1000, once as a varint, once as bytes.
+/// Field number 1000, which no message uses, encoded as a varint and as bytes.
 const UNKNOWN_FIELDS: [&[u8]; 2] =
     [&[0xc0, 0x3e, 0x96, 0x01], &[0xc2, 0x3e, 0x03, 0x66, 0x6f, 0x6f]];
 
@@ -27,6 +27,7 @@ fn check<M: Message + Default + PartialEq + Debug>(name: &str, value: &M) {
     let golden = std::fs::read_to_string(&path).unwrap_or_default();
     let golden: String = golden.split_whitespace().collect();
     assert_eq!(hex::encode(&ours), golden, "{name}: encoded value and {}", path.display());
+
     let golden = hex::decode(golden).unwrap();
     assert_eq!(&M::decode(golden.as_slice()).unwrap(), value, "{name}");
     for unknown in UNKNOWN_FIELDS {
@@ -44,7 +45,7 @@ fn control(name: &str, body: control_frame::Body) {
     check(name, &ControlFrame { body: Some(body) });
 }
 
-/// `length` bytes that count up from `first`.
+/// Returns `length` consecutive byte values, starting at `first`.
 fn bytes(first: u8, length: u8) -> Bytes {
     (first..first + length).collect::<Vec<_>>().into()
 }
@@ -265,14 +266,17 @@ fn what_is_signed() {
         first_due_ms: None,
     };
     check("assignment_part", &AssignmentPart { assignments: vec![assignment] });
-    // ed25519 is deterministic, so the signature is as fixed as the rest.
+
+    // Ed25519 is deterministic, so signatures can be compared with golden files too.
     let batch = result_batch().encode_to_vec().into();
     let batch = envelope::seal(Purpose::ResultBatch, batch, &key());
     agent("agent_result_batch", agent_frame::Body::ResultBatch(batch));
+
     let set = assignment_set().encode_to_vec().into();
     let set = envelope::seal(Purpose::AssignmentSet, set, &key());
     let manifest = SetManifest { envelope: Some(set) };
     control("control_set_manifest", control_frame::Body::SetManifest(manifest));
+
     check("trial_order", &trial_order());
     check("burst_order", &burst_order());
     let burst = burst_order().encode_to_vec().into();
@@ -289,6 +293,7 @@ fn traces_keep_their_bytes() {
         expires_ms: 5,
     };
     check("trace_order", &order);
+
     let hops = vec![Hop::default(), Hop { address: "::1".into(), round_trip_us: Some(7) }];
     let (end, message) = (TraceEnd::Refused.into(), "a".into());
     let answer = TraceAnswer { trace_id: bytes(64, 2), hops, end, message };

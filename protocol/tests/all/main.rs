@@ -1,6 +1,7 @@
-//! The tests of the protocol through its public interface.
+//! Integration tests for the protocol crate's public API.
 //!
-//! They are one program, because each further program is linked again after every change.
+//! They are built as a single binary, because each additional binary would have to be relinked
+//! after every change.
 
 mod apis;
 mod dns;

@@ -1,4 +1,4 @@
-//! Monitors as people write them, and every mistake with the field and the rule it breaks.
+//! Tests that valid monitors are accepted, and that errors identify the offending field and rule.
 
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
@@ -9,7 +9,7 @@ fn minimal() -> Value {
     json!({ "name": "checkout-api", "target": "https://api.example.com/health" })
 }
 
-/// The minimal monitor with `value` laid over it at a JSON pointer's place.
+/// Returns the minimal monitor with `value` set at the slash-separated path `pointer`.
 fn with(pointer: &str, value: Value) -> Value {
     let mut spec = minimal();
     let mut place = &mut spec;
@@ -20,7 +20,7 @@ fn with(pointer: &str, value: Value) -> Value {
     spec
 }
 
-/// What is wrong with a monitor, as `field rule` sentences.
+/// Returns a monitor's validation errors, each formatted as `<field> <rule>`.
 fn problems(spec: &Value) -> Vec<String> {
     match MonitorSpec::from_json(&serde_json::to_vec(spec).expect("JSON")) {
         Ok(_) => Vec::new(),
@@ -49,6 +49,7 @@ fn a_name_and_a_target_are_enough() {
     assert_eq!(spec.stale_after(), Span::from_secs(180));
     assert_eq!(spec.policy.quorum, Quorum::Majority);
     assert!(spec.every_region() && spec.enabled && spec.http.verify);
+
     let again = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON")).expect("good");
     assert_eq!(again, spec);
 }
@@ -122,6 +123,7 @@ fn a_text_that_is_no_json_says_where_it_breaks() {
     let first = |text: &[u8]| MonitorSpec::from_json(text).expect_err("refused").remove(0);
     let double = first(br#"{"name": "a", "name": "b", "target": "https://example.com"}"#);
     assert_eq!((double.field.as_str(), double.rule.as_str()), ("name", "must be given once"));
+
     let deep = [b"{\"labels\":".to_vec(), vec![b'['; 100_000]].concat();
     for (text, words) in [
         (&b"{"[..], "must be JSON: EOF while parsing an object at line 1 column 1"),
@@ -147,9 +149,11 @@ fn times_have_a_floor_and_a_ceiling() {
         refused("interval", json!(value), &format!("interval {rule}"));
         refused("timeout", json!(value), &format!("timeout {rule}"));
     }
+
     let rule = "expect.latency must have a unit, such as 500ms, 30s or 5m";
     refused("expect/latency", json!(300), rule);
     refused("expect/latency", json!("300"), rule);
+
     refused("interval", json!("999ms"), "interval must be at least 1s");
     refused("interval", json!("0s"), "interval must be at least 1s");
     refused("interval", json!("1441m"), "interval must be at most 24h");
@@ -162,11 +166,13 @@ fn times_have_a_floor_and_a_ceiling() {
         json!("119s"),
         "policy.stale_after must be at least two intervals and at most 7d",
     );
+
     for interval in ["1s", "24h", "1d", "1000ms"] {
         accepted("interval", json!(interval));
     }
     accepted("timeout", json!("60s"));
     accepted("timeout", json!("100ms"));
+
     let mut seldom = with("timeout", json!("61s"));
     seldom["interval"] = json!("5m");
     assert_eq!(problems(&seldom), ["timeout must be at most 60s"]);
@@ -182,6 +188,7 @@ fn a_target_has_a_port_where_its_kind_has_none() {
             ["target must name a port, such as db.example.com:5432"]
         );
     }
+
     let spec = |target: &str| json!({ "name": "a", "kind": "icmp", "target": target });
     assert_eq!(problems(&spec("db.example.com")), Vec::<String>::new());
     assert_eq!(problems(&spec("db.example.com:1")), ["target must be a host without a port"]);
@@ -211,7 +218,9 @@ fn targets_that_nothing_may_reach() {
         json!(format!("https://example.com/{}", "a".repeat(2_048))),
         "target must be at most 2048 bytes",
     );
-    // Whether a private address may be reached is the agent's host's own rule.
+
+    // Private addresses are accepted here, because each agent's egress policy decides whether to
+    // allow them.
     accepted("target", json!("http://10.0.0.1:8080/health"));
     accepted("target", json!("http://localhost:8080/"));
 }
@@ -223,6 +232,7 @@ fn names_and_lists() {
         refused("name", json!(name), &format!("name {slug}"));
     }
     accepted("name", json!("a".repeat(63)));
+
     refused("regions", json!([]), "regions must name 1 to 64 regions, or [\"*\"]");
     refused("regions", json!(vec!["a"; 65]), "regions must name 1 to 64 regions, or [\"*\"]");
     refused(
@@ -233,9 +243,11 @@ fn names_and_lists() {
     refused("regions", json!(["eu", "eu"]), "regions[1] must not repeat");
     refused("regions", json!(["eu", "EU"]), "regions[1] must not repeat");
     refused("regions", json!(["e/u"]), &format!("regions[0] {slug}"));
+
     refused("notify", json!(["a", "a"]), "notify[1] must not repeat");
     refused("notify", json!(["a+"]), &format!("notify[0] {slug}"));
     refused("notify", json!(vec!["a"; 33]), "notify must be at most 32 channels");
+
     let labels = |count: usize| -> serde_json::Map<String, Value> {
         (0..count).map(|n| (format!("label-{n}"), json!("x"))).collect()
     };
@@ -246,6 +258,7 @@ fn names_and_lists() {
         json!({ "team": "" }),
         "labels.team must have a name and a value of 1 to 63 bytes without control characters",
     );
+
     refused(
         "policy/quorum",
         json!({ "count": 0 }),
@@ -261,6 +274,7 @@ fn names_and_lists() {
     }
     refused("policy/flap", json!({ "within": "59s" }), "policy.flap.within must be 1m to 24h");
     refused("policy/flap", json!({ "settle": "25h" }), "policy.flap.settle must be 1s to 24h");
+
     accepted("depends_on", json!(["edge-gateway"]));
     refused("depends_on", json!(["a", "a"]), "depends_on[1] must not repeat");
     refused("depends_on", json!(["edge+"]), &format!("depends_on[0] {slug}"));
@@ -270,6 +284,7 @@ fn names_and_lists() {
         "depends_on[0] must not be the monitor itself",
     );
     refused("depends_on", json!(vec!["a"; 17]), "depends_on must be at most 16 monitors");
+
     let mut two = with("policy/quorum", json!({ "count": 3 }));
     two["regions"] = json!(["a", "b"]);
     assert_eq!(
@@ -299,6 +314,7 @@ fn headers_cannot_split_frame_or_route_the_request() {
             &format!("http.headers.{name} must not be a header that frames or routes the message"),
         );
     }
+
     for name in ["a b", "a:b", "a\r\nb", "ü", "a\0"] {
         refused(
             "http/headers",
@@ -311,6 +327,7 @@ fn headers_cannot_split_frame_or_route_the_request() {
         json!({ "": "x" }),
         "http.headers. must be a header name (RFC 9110 token)",
     );
+
     for value in ["a\r\nHost: internal", "a\nb", "\0", "\u{7f}"] {
         refused(
             "http/headers",
@@ -318,6 +335,7 @@ fn headers_cannot_split_frame_or_route_the_request() {
             "http.headers.X-A must have a value without control characters",
         );
     }
+
     refused(
         "http/headers",
         json!({ "X-A": "1", "x-a": "2" }),
@@ -328,6 +346,7 @@ fn headers_cannot_split_frame_or_route_the_request() {
         json!({ "X-A": "a".repeat(1_000_000) }),
         "http.headers must be at most 16384 bytes together",
     );
+
     let many: serde_json::Map<String, Value> =
         (0..10_000).map(|n| (format!("x-{n}"), json!("1"))).collect();
     assert_eq!(
@@ -364,7 +383,7 @@ fn every_broken_rule_is_named_at_once() {
 }
 
 proptest! {
-    /// Whatever arrives, the answer is a monitor or a list of problems.
+    /// Any input must produce either a monitor or a non-empty list of errors.
     #[test]
     fn no_bytes_panic(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
         if let Err(problems) = MonitorSpec::from_json(&bytes) {
@@ -415,6 +434,7 @@ fn a_version_must_be_possible() {
     for version in ["auto", "1.1", "2", "3"] {
         accepted("http", json!({ "version": version }));
     }
+
     let plain = |version: &str| {
         let mut spec = with("http", json!({ "version": version }));
         spec["target"] = json!("http://api.example.com/");
@@ -485,12 +505,14 @@ fn a_proxy_is_a_url_without_a_path() {
         json!({ "proxy": "http://proxy:3128", "version": "3" }),
         "http.proxy must be absent with http.version 3, which no proxy carries",
     );
+
     let mut spec = with("http", json!({ "proxy": "http://proxy:3128" }));
     spec["network"] = json!({ "addresses": ["192.0.2.1"] });
     assert_eq!(
         problems(&spec),
         ["network.addresses must be absent with http.proxy, which looks the target up itself"]
     );
+
     let mut spec = with("http", json!({ "proxy": "http://proxy:3128", "version": "2" }));
     spec["target"] = json!("http://api.example.com/");
     assert_eq!(problems(&spec), ["http.proxy must be socks5:// for http.version 2 without TLS"]);
@@ -520,6 +542,7 @@ fn echo_requests_fit_into_the_timeout() {
         }
         problems(&spec)
     };
+
     let none = json!({});
     for good in [
         json!({}),
@@ -529,6 +552,7 @@ fn echo_requests_fit_into_the_timeout() {
     ] {
         assert_eq!(with(good.clone(), none.clone()), Vec::<String>::new(), "{good}");
     }
+
     for (icmp, says) in [
         (json!({ "packets": 0 }), "icmp.packets must be 1 to 100"),
         (json!({ "packets": 101, "spacing": "10ms" }), "icmp.packets must be 1 to 100"),
@@ -545,6 +569,7 @@ fn echo_requests_fit_into_the_timeout() {
         let found = with(icmp.clone(), none.clone());
         assert!(found.iter().any(|problem| problem == says), "{icmp}: {found:?}");
     }
+
     for (rules, says) in [
         (json!({ "loss": 100 }), "expect.loss must be 0 to 99"),
         (json!({ "jitter": "0s" }), "expect.jitter must be more than 0"),
@@ -596,6 +621,7 @@ fn the_family_allows_the_address_that_is_written_out() {
     let (v4, v6) = (json!({ "family": "ipv4" }), json!({ "family": "ipv6" }));
     let proxied = |proxy: &str| json!({ "http": { "proxy": proxy }, "network": v6 });
     let asked = |server: &str| json!({ "dns": { "server": server }, "network": v6 });
+
     for (kind, target, more, field) in [
         ("http", "http://192.0.2.1/", json!({ "network": v6 }), "target"),
         ("http", "https://[2001:db8::1]:8443/", json!({ "network": v4 }), "target"),
@@ -608,6 +634,7 @@ fn the_family_allows_the_address_that_is_written_out() {
         let says = format!("network.family must allow the address that {field} names");
         assert_eq!(found(kind, target, more), [says], "{kind} {target}");
     }
+
     let moved = json!({ "network": { "family": "ipv6", "addresses": ["2001:db8::1"] } });
     for (kind, target, more) in [
         ("http", "http://192.0.2.1/", json!({ "network": v4 })),

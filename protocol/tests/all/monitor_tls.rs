@@ -1,4 +1,4 @@
-//! Section `tls`, and kinds `tcp` and `tls`: every mistake with its field and rule.
+//! Validation tests for the `tls` section and for TCP and TLS monitors.
 
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 const KEY: &str = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
 
-/// What is wrong with a monitor of `kind`, as `field rule` sentences.
+/// Returns the validation errors for a monitor of `kind`, each formatted as `<field> <rule>`.
 fn problems(kind: &str, more: &Value) -> Vec<String> {
     let target = match kind {
         "http" => "https://example.com/",
@@ -17,6 +17,7 @@ fn problems(kind: &str, more: &Value) -> Vec<String> {
     for (key, value) in more.as_object().expect("an object") {
         spec[key] = value.clone();
     }
+
     match MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON")) {
         Ok(_) => Vec::new(),
         Err(problems) => problems.iter().map(ToString::to_string).collect(),
@@ -46,10 +47,12 @@ fn tls_options_belong_where_tls_is_spoken() {
         let dns = json!({ "transport": transport, "server": "192.0.2.53" });
         accepted("dns", json!({ "tls": options, "dns": dns }));
     }
+
     let nowhere = "tls must be absent where no TLS is spoken";
     refused("icmp", json!({ "tls": options }), nowhere);
     refused("dns", json!({ "tls": options }), nowhere);
     refused("tcp", json!({ "tls": options }), nowhere);
+
     accepted("tls", json!({ "tls": { "verify": false } }));
     accepted("http", json!({ "tls": { "verify": false } }));
     for field in ["starttls", "alpn"] {
@@ -67,6 +70,7 @@ fn certificates_and_keys_are_pem() {
         let key = KEY.replace("PRIVATE KEY", label);
         accepted("tls", json!({ "tls": { "certificate": CERTIFICATE, "key": key } }));
     }
+
     let rule = "must hold 1 to 64 certificates in PEM form";
     for bad in ["", "nonsense", KEY, &CERTIFICATE.replace("AAAA", "A"), &CERTIFICATE.repeat(65)] {
         refused("tls", json!({ "tls": { "ca": bad } }), &format!("tls.ca {rule}"));
@@ -75,6 +79,7 @@ fn certificates_and_keys_are_pem() {
     }
     let long = " ".repeat(65_537);
     refused("tls", json!({ "tls": { "ca": long } }), "tls.ca must be at most 65536 bytes");
+
     let rule =
         "tls.key must be a private key in PEM form, without a password, of at most 65536 bytes";
     let locked = KEY.replace("PRIVATE", "ENCRYPTED PRIVATE");
@@ -106,6 +111,7 @@ fn pins_names_and_protocols_are_bounded() {
             "tls.pins[1] must be 64 hexadecimal digits (SHA-256)",
         );
     }
+
     for good in [
         "a.test",
         "a.test.",
@@ -131,6 +137,7 @@ fn pins_names_and_protocols_are_bounded() {
         let rule = "tls.server_name must be a host name or an address";
         refused("tls", json!({ "tls": { "server_name": bad } }), rule);
     }
+
     accepted("tls", json!({ "tls": { "alpn": vec!["a".repeat(255); 8] } }));
     for bad in [json!(vec!["h2"; 9]), json!([""]), json!(["a".repeat(256)])] {
         let rule = "tls.alpn must be at most 8 names of 1 to 255 bytes";
@@ -152,10 +159,12 @@ fn what_speaks_tls_has_a_name_for_it() {
         refused("tcp", "target", secure);
         refused("http", "http.proxy", json!({ "http": { "proxy": format!("https://{host}:1") } }));
         refused("dns", "dns.server", json!({ "dns": { "server": host, "transport": "tls" } }));
-        // Where nobody shows a certificate, a host is what the name servers say.
+
+        // Without TLS, the host only needs to be a valid DNS name.
         accepted("http", json!({ "target": format!("http://{host}/") }));
         accepted("tcp", json!({ "target": format!("{host}:25") }));
     }
+
     for host in ["b\u{fc}cher.example", "[2001:db8::1]", "192.0.2.1", "under_score.test", "a.test."]
     {
         accepted("http", json!({ "target": format!("https://{host}/") }));
@@ -178,7 +187,8 @@ fn what_is_for_the_own_origin_needs_one_that_speaks_tls() {
         }
         accepted("http", json!({ "target": "HTTPS://example.com/", "tls": tls }));
     }
-    // These hold wherever a redirect leads.
+
+    // These options are allowed because they also apply after a redirect.
     accepted("http", plain(json!({ "ca": CERTIFICATE, "min_version": "1.3" })));
 }
 
@@ -198,6 +208,7 @@ fn steps_are_bounded_and_compile() {
         steps(json!(vec![json!({ "send": "x" }); 17])),
         "tcp.steps must be at most 16 steps",
     );
+
     let hex = |bytes| format!("must be pairs of hexadecimal digits, for 1 to {bytes} bytes");
     for (step, rule) in [
         (json!({ "send": "" }), "must be 1 to 4096 bytes".to_owned()),

@@ -1,4 +1,5 @@
-//! Kind `ntp`: its specification, and its facts on their way from an agent to the API.
+//! Tests for NTP monitors: validation, and the encoding of their facts between the agent and the
+//! API.
 
 use hyperverge_protocol::expression::{Expression, Facts};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -45,7 +46,8 @@ fn a_limit_out_of_range_is_refused() {
     }
 }
 
-/// An older agent refuses a specification with a section that it does not know.
+/// Default sections must be omitted, because older agents reject sections that they don't
+/// recognise.
 #[test]
 fn a_default_section_is_not_written() {
     for kind in Kind::ALL {
@@ -66,6 +68,7 @@ fn a_default_section_is_not_written() {
         if kind == Kind::Flow {
             spec["flow"] = json!({ "steps": [{ "name": "a", "path": "/" }] });
         }
+
         let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("good");
         let written = serde_json::to_value(&spec).expect("JSON");
         assert_eq!(written.get("ntp"), None, "{kind:?}");
@@ -99,6 +102,7 @@ fn facts_that_are_unknown_or_of_another_type_are_left_out() {
         fact("ntp.stratum", None),
         fact("ntp.reference", Some(wire::fact::Value::Text(long))),
     ];
+
     let read = Details::from_wire(&wire::Details { facts, ..wire::Details::default() });
     let shown = serde_json::to_value(read).expect("JSON");
     assert_eq!(shown, json!({ "ntp": { "reference": "x".repeat(128) } }));
@@ -112,6 +116,7 @@ fn assertions_see_milliseconds() {
         let expression = Expression::parse(source, Kind::Ntp).expect(source);
         expression.judge(&Facts::new(&seen, &[], b"", false, 0))
     };
+
     assert_eq!(judged("ntp.offset == -1.5 && ntp.stratum == 1"), Ok(()));
     assert_eq!(judged("ntp.reference == 'GPS' && !has(ntp.round_trip)"), Ok(()));
     let message = judged("ntp.stratum == 2").expect_err("another one");

@@ -1,9 +1,9 @@
-//! The fields for partial outages.
+//! Tests for the options that detect partial outages.
 
 use hyperverge_protocol::monitor::{MonitorSpec, for_agents};
 use serde_json::{Value, json};
 
-/// The monitor as it is stored, or each field at fault with its rule.
+/// Returns the monitor's stored JSON form, or its validation errors.
 fn read(mut fields: Value) -> Result<Value, String> {
     (fields["name"], fields["target"]) = (json!("shop"), json!("https://example.com/"));
     let spec = MonitorSpec::from_json(fields.to_string().as_bytes());
@@ -18,6 +18,7 @@ fn failure_rate_takes_shares_or_a_switch() {
     assert_eq!([json!(false), json!(" Off ")].map(stored), [false, false]);
     assert_eq!([json!(true), json!({})].map(stored), [Value::Null, Value::Null]);
     assert_eq!(stored(json!({ "degraded": "10 %" })), json!({ "degraded": "10%", "down": "50%" }));
+
     for (value, rule) in [
         (json!({ "degraded": 0.1 }), "whole percent"),
         (json!({ "degraded": "1%" }), "5% to 90%"),

@@ -1,4 +1,5 @@
-//! The fields `trace` and `trace_url`, and the ids that agents and control plane derive.
+//! Tests for the `trace` and `trace_url` fields, and for the trace IDs that agents and the control
+//! plane derive.
 
 use hyperverge_protocol::monitor::{MonitorSpec, for_agents, sends_traceparent};
 use hyperverge_protocol::trace_context::TraceSeed;
@@ -14,7 +15,8 @@ fn ids_of_a_stored_result_never_change() {
         seed.check(5, Uuid::from_u128(9), 2).traceparent(),
         "00-08a1a3530e2c93ed78275354bbc9120b-d680caf37e5acd06-01"
     );
-    // An undated result is stored with the id of its boot.
+    // The ID must be ignored for scheduled checks, because undated results store the agent's boot
+    // ID in that field.
     assert_eq!(seed.check(5, Uuid::from_u128(9), 0), seed.check(5, Uuid::nil(), 0));
     assert_eq!(TraceSeed::from_details(&[]), None);
 }

@@ -1,4 +1,4 @@
-//! Expressions: `assert` and `measure`.
+//! Validates the expressions in `assert` and `measure`.
 
 use super::Problems;
 use crate::expression::{Expression, Rule};
@@ -7,20 +7,20 @@ use crate::monitor::{Kind, MonitorSpec};
 use crate::placeholders::UUID;
 use std::collections::BTreeSet;
 
-/// What an expression may read.
+/// Determines the variables available to an expression.
 pub(crate) struct Scope<'a> {
     pub(crate) kind: Kind,
-    /// The names below `values`.
+    /// The keys available in `values`.
     pub(crate) values: &'a BTreeSet<&'a str>,
 }
 
 impl Scope<'_> {
-    /// Checks an expression that must be true or false.
+    /// Validates an expression that must evaluate to a boolean.
     pub(crate) fn test(&self, source: &str, field: &str, found: &mut Problems) {
         self.check(Expression::parse(source, self.kind), field, found);
     }
 
-    /// Checks an expression that results in a value.
+    /// Validates an expression that may evaluate to any type.
     pub(crate) fn value(&self, source: &str, field: &str, found: &mut Problems) {
         self.check(Expression::parse_value(source, self.kind), field, found);
     }
@@ -43,6 +43,7 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     let values = taken.chain(has_id.then_some(UUID)).collect();
     let scope = Scope { kind: spec.kind, values: &values };
     check_measure(spec, &scope, found);
+
     if spec.assert.len() > ASSERTIONS {
         return found.unless(false, "assert", "must be at most 16 expressions");
     }
@@ -55,6 +56,7 @@ fn check_measure(spec: &MonitorSpec, scope: &Scope<'_>, found: &mut Problems) {
     if !spec.measure.is_empty() && !matches!(spec.kind, Kind::Http | Kind::Flow) {
         return found.unless(false, "measure", "must be absent unless kind is http or flow");
     }
+
     found.unless(spec.measure.len() <= MEASUREMENTS, "measure", "must be at most 8 numbers");
     for (name, source) in spec.measure.iter().take(MEASUREMENTS) {
         let field = format!("measure.{name}");

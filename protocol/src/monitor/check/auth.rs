@@ -1,4 +1,4 @@
-//! Credentials, of a monitor or of a step.
+//! Validates the credentials of a monitor or flow step.
 
 use super::Problems;
 use super::target::judge_url;
@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 const TEXT: &str = "must be at most 4096 bytes without control characters";
 const REQUIRED_TEXT: &str = "must be 1 to 4096 bytes without control characters";
 
-/// `at` is the field of `auth`. `headers` are those of the same request, with their field.
+/// Validates `auth`, reporting errors under the field `path`. The request's `headers` must not also
+/// set `Authorization`.
 pub(crate) fn check(
     auth: &Auth,
     at: &str,
@@ -22,7 +23,7 @@ pub(crate) fn check(
         Auth::Oauth2(client) => check_client(client, &format!("{at}.oauth2"), found),
         Auth::AwsSigv4(keys) => check_keys(keys, &format!("{at}.aws_sigv4"), found),
         Auth::Bearer(token) => {
-            // RFC 6750, section 2.1: b64token.
+            // The token must match the `b64token` grammar (RFC 6750, section 2.1).
             let lawful = |b: u8| b.is_ascii_alphanumeric() || b"-._~+/=".contains(&b);
             found.unless(
                 (1..=CREDENTIAL_BYTES).contains(&token.len()) && token.bytes().all(lawful),
@@ -31,6 +32,7 @@ pub(crate) fn check(
             );
         }
     }
+
     let twice = headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
     found.unless(!twice, at, format!("must be absent when {field} hold Authorization"));
 }
@@ -73,6 +75,7 @@ fn check_keys(keys: &AwsSigv4, at: &str, found: &mut Problems) {
         ("session_token", keys.session_token.as_ref()),
     ];
     check_required(texts, at, found);
+
     for (name, word, example) in
         [("region", &keys.region, "eu-west-1"), ("service", &keys.service, "execute-api")]
     {

@@ -1,4 +1,4 @@
-//! Rules for the target and section of kind `dns`, and for its expected answer.
+//! Validates a DNS monitor's target, `dns` section and expected response.
 
 use super::Problems;
 use super::target::{judge_host, judge_tls_host};
@@ -46,9 +46,11 @@ fn check_server(spec: &MonitorSpec, found: &mut Problems) {
             "must be absent unless dns.server is given",
         );
     };
+
     if server.len() > limits::TARGET_BYTES {
         return found.unless(false, field, "must be at most 2048 bytes");
     }
+
     if dns.transport == DnsTransport::Https && server.contains("://") {
         match parse_url(server) {
             Err(rule) => found.unless(false, field, rule.to_string()),
@@ -62,6 +64,7 @@ fn check_server(spec: &MonitorSpec, found: &mut Problems) {
         }
         return;
     }
+
     match parse_endpoint(server) {
         Err(rule) => found.unless(false, field, rule.to_string()),
         Ok(endpoint) => {
@@ -86,6 +89,7 @@ fn check_answer(spec: &MonitorSpec, found: &mut Problems) {
             found.unless(!expect.rcode[..index].contains(rcode), &field, "must not repeat");
         }
     }
+
     check_data("expect.answers", &expect.answers, |_| spec.dns.record, found);
     for (field, ttl) in [("expect.ttl", expect.ttl), ("warn.ttl", spec.warn.ttl)] {
         if let Some(ttl) = ttl {

@@ -1,5 +1,7 @@
-//! Sections `expect` and `warn`. An expectation that does not apply to the kind is refused: it
-//! could never fail, and somebody would rely on it.
+//! Validates the `expect` and `warn` sections.
+//!
+//! Expectations that do not apply to the monitor's kind are rejected, because they could never fail
+//! and would give false confidence.
 
 use super::{Problems, tls};
 use crate::limits;
@@ -25,7 +27,7 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
-/// Checks that the kind has the fields that are set.
+/// Rejects fields that the monitor's kind does not support.
 fn check_kinds(spec: &MonitorSpec, found: &mut Problems) {
     let (expect, warn) = (&spec.expect, &spec.warn);
     for (field, is_there, kinds) in [
@@ -88,6 +90,7 @@ fn check_days(spec: &MonitorSpec, found: &mut Problems) {
         found.unless((1..=3_650).contains(&days), field, "must be 1 to 3650");
         found.unless(tls::speaks_tls(spec), field, "must be absent where no TLS is spoken");
     }
+
     for (field, share) in [
         ("expect.certificate_share", spec.expect.certificate_share),
         ("expect.chain_share", spec.expect.chain_share),
@@ -145,6 +148,7 @@ fn check_headers(field: &str, headers: &BTreeMap<String, String>, found: &mut Pr
     if bytes > limits::HEADER_BYTES {
         return found.unless(false, field, "must be at most 16384 bytes together");
     }
+
     let mut names: Vec<String> = Vec::with_capacity(headers.len());
     for (name, pattern) in headers {
         let field = format!("{field}.{name}");

@@ -1,4 +1,4 @@
-//! Section `http`.
+//! Validates the `http` section.
 
 use super::target::judge_tls_host;
 use super::{Problems, auth};
@@ -17,6 +17,7 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     check_version(spec, found);
     check_placeholders(spec, found);
     check_graphql(http, found);
+
     if let Some(body) = &http.body {
         found.unless(
             body.len() <= limits::REQUEST_BODY_BYTES,
@@ -31,7 +32,7 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
-/// The options that every kind has which speaks HTTP.
+/// Validates the options shared by all HTTP-based monitor kinds.
 pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
     let headers = match spec.kind {
         Kind::Http | Kind::Flow => ("http.headers", &spec.http.headers),
@@ -39,11 +40,13 @@ pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
         Kind::Grpc => ("grpc.metadata", &spec.grpc.metadata),
         _ => return,
     };
+
     found.unless(
         (1..=limits::LARGE_BODY_BYTES).contains(&(spec.http.body_limit as usize)),
         "http.body_limit",
         "must be 1 to 16777216 bytes",
     );
+
     if let Some(given) = &spec.http.auth {
         auth::check(given, "http.auth", headers, found);
     }
@@ -88,7 +91,7 @@ fn check_version(spec: &MonitorSpec, found: &mut Problems) {
     );
 }
 
-/// Whether requests to the target itself use TLS.
+/// Returns `true` if the target URL uses HTTPS.
 pub(super) fn speaks_tls(spec: &MonitorSpec) -> bool {
     spec.target.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:"))
 }
@@ -102,6 +105,7 @@ fn check_proxy(spec: &MonitorSpec, text: &str, found: &mut Problems) {
         Err(rule) => return found.unless(false, field, rule.to_string()),
         Ok(proxy) => proxy,
     };
+
     let metadata = matches!(
         EgressPolicy::default().judge_url_host(&proxy.url),
         Err(AddressRule::Metadata(_) | AddressRule::MetadataName(_))
@@ -110,6 +114,7 @@ fn check_proxy(spec: &MonitorSpec, text: &str, found: &mut Problems) {
     if proxy.scheme == ProxyScheme::Https {
         judge_tls_host(&proxy.url, field, found);
     }
+
     found.unless(
         spec.http.version != HttpVersion::Http3,
         field,
@@ -128,7 +133,7 @@ fn check_proxy(spec: &MonitorSpec, text: &str, found: &mut Problems) {
     );
 }
 
-/// Headers that decide how a message is framed or routed. Only the agent sets them.
+/// Headers that control message framing or routing, which only the agent may set.
 const FRAMING_HEADERS: [&str; 13] = [
     "connection",
     "content-length",
@@ -154,6 +159,7 @@ fn check_headers(http: &HttpOptions, found: &mut Problems) {
     if bytes > limits::HEADER_BYTES {
         return found.unless(false, field, "must be at most 16384 bytes together");
     }
+
     let mut seen = BTreeSet::new();
     for (name, value) in &http.headers {
         check_header(name, value, found);
@@ -173,6 +179,7 @@ fn check_header(name: &str, value: &str, found: &mut Problems) {
         &field,
         "must have a value without control characters",
     );
+
     let name = name.to_ascii_lowercase();
     let rule = match name.as_str() {
         "host" => "must not be set: put the name in target, and the server in network.addresses",
@@ -189,7 +196,7 @@ fn check_node_header(http: &HttpOptions, found: &mut Problems) {
     found.unless(!name.eq_ignore_ascii_case("set-cookie"), "http.node_header", rule);
 }
 
-/// RFC 9110, section 5.6.2: a token.
+/// Returns `true` if `name` is a valid token (RFC 9110, section 5.6.2).
 pub(crate) fn is_header_name(name: &str) -> bool {
     let token = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b);
     !name.is_empty() && name.bytes().all(token)

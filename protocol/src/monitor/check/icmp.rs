@@ -1,4 +1,4 @@
-//! Section `icmp`, and its fields in `expect` and `warn`.
+//! Validates the `icmp` section and the ICMP fields of `expect` and `warn`.
 
 use super::Problems;
 use crate::limits;
@@ -12,7 +12,8 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
         "icmp.spacing",
         "must be 10ms to 10s",
     );
-    // The last reply gets at least one spacing of time too.
+    // Allow one extra spacing interval after the last request, so that its reply has time to
+    // arrive.
     found.unless(
         icmp.spacing.0 * u32::from(icmp.packets) <= spec.timeout().0,
         "icmp.packets",
@@ -28,6 +29,7 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
         "must be 16 to 1472",
     );
     found.unless(icmp.ttl.is_none_or(|ttl| ttl > 0), "icmp.ttl", "must be 1 to 255");
+
     for (field, loss) in [("expect.loss", spec.expect.loss), ("warn.loss", spec.warn.loss)] {
         found.unless(loss.is_none_or(|loss| loss <= 99), field, "must be 0 to 99");
     }

@@ -1,17 +1,17 @@
-//! Section `login`.
+//! Validates the `login` section.
 
 use super::Problems;
 use crate::limits::CREDENTIAL_BYTES;
 use crate::monitor::{Kind, LoginOptions, MonitorSpec, Security};
 
-/// How a kind uses the section `login`.
+/// The `login` options that a monitor kind supports.
 pub(crate) struct LoginRules {
-    /// The ways to secure the connection, besides none.
+    /// The supported security modes, in addition to `none`.
     pub(crate) security: &'static [Security],
     pub(crate) has_database: bool,
-    /// Whether a password alone is enough.
+    /// Whether a password can be used without a user name.
     pub(crate) may_be_nameless: bool,
-    /// Whether the login must be encrypted, because the protocol sends the password as it is.
+    /// Whether logging in requires TLS, because the protocol sends the password in plain text.
     pub(crate) needs_security: bool,
 }
 
@@ -26,12 +26,14 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
         let rule = format!("must be absent unless kind is one of {}", kinds.join(", "));
         return found.unless(false, "login", rule);
     };
+
     let is_secured = login.security != Security::None;
     found.unless(
         !is_secured || rules.security.contains(&login.security),
         "login.security",
         "must be a mode that this protocol supports",
     );
+
     for (field, text) in [
         ("login.username", &login.username),
         ("login.password", &login.password),
@@ -44,6 +46,7 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
             format!("must be 1 to {CREDENTIAL_BYTES} bytes without control characters"),
         );
     }
+
     found.unless(
         rules.has_database || login.database.is_none(),
         "login.database",

@@ -1,5 +1,7 @@
-//! Rules for monitors, each with its field. Rules for all monitors are here, and those for a
-//! section in its file.
+//! Monitor validation.
+//!
+//! This file validates the fields common to all monitors, and each configuration section has its
+//! own submodule. Every error identifies the offending field.
 
 pub(crate) mod assert;
 pub(crate) mod auth;
@@ -43,7 +45,8 @@ pub(super) fn check(spec: &MonitorSpec) -> Vec<FieldProblem> {
     found.list
 }
 
-/// Fields, each with others whose rules read it. Rules for the section of a kind also read `kind`.
+/// Maps a field to the other fields whose validation depends on it. In addition, every
+/// kind-specific section depends on `kind`.
 const RESTS_ON: [(&str, &[&str]); 5] = [
     ("kind", &["target", "login", "network", "expect", "warn", "assert", "measure", "agree"]),
     ("target", &["http", "tls", "network"]),
@@ -52,8 +55,8 @@ const RESTS_ON: [(&str, &[&str]); 5] = [
     ("regions", &["policy.quorum", "agree"]),
 ];
 
-/// Whether a rule of `field` reads a field that has an error. Then the rule may be broken only
-/// because of that error.
+/// Returns `true` if validating `field` depends on a field that already has an error, in which case
+/// a new error may be spurious.
 pub(super) fn rests_on(field: &str, problems: &[FieldProblem]) -> bool {
     let is_faulty = |name: &str| problems.iter().any(|problem| problem.field.starts_with(name));
     let rests = |names: &[&str]| names.iter().any(|name| field.starts_with(name));
@@ -61,7 +64,7 @@ pub(super) fn rests_on(field: &str, problems: &[FieldProblem]) -> bool {
         || RESTS_ON.iter().any(|(other, names)| rests(names) && is_faulty(other))
 }
 
-/// The errors of a monitor.
+/// Collects a monitor's validation errors.
 #[derive(Default)]
 pub(crate) struct Problems {
     list: Vec<FieldProblem>,
@@ -69,7 +72,7 @@ pub(crate) struct Problems {
 }
 
 impl Problems {
-    /// Adds a problem of `field` with `rule`, unless the rule `holds`.
+    /// Records `message` as an error in `field` if `condition` is false.
     pub(crate) fn unless(&mut self, holds: bool, field: &str, rule: impl Into<String>) {
         if !holds {
             self.list.push(FieldProblem::new(field, rule));
@@ -96,6 +99,7 @@ fn check_times(spec: &MonitorSpec, found: &mut Problems) {
         "interval",
         format!("must be at most {longest}"),
     );
+
     if let Some(timeout) = spec.timeout {
         found.unless(timeout.0 >= limits::TIMEOUT_MIN, "timeout", "must be at least 100ms");
         found.unless(timeout.0 <= limits::TIMEOUT_MAX, "timeout", "must be at most 60s");
@@ -117,6 +121,7 @@ fn check_regions(spec: &MonitorSpec, found: &mut Problems) {
         "regions",
         "must be [\"*\"] alone when it means every region",
     );
+
     for (index, region) in spec.regions.iter().enumerate() {
         let field = format!("regions[{index}]");
         found.unless(region == "*" || is_slug(region), &field, NAME_RULE);
@@ -131,6 +136,7 @@ fn check_policy(spec: &MonitorSpec, found: &mut Problems) {
     {
         found.unless((1..=limits::STREAK_MAX).contains(&streak), field, "must be 1 to 100");
     }
+
     if let Some(stale) = policy.stale_after {
         found.unless(
             stale.0 >= spec.interval.0 * 2 && stale.0 <= limits::INTERVAL_MAX * 7,
@@ -144,6 +150,7 @@ fn check_policy(spec: &MonitorSpec, found: &mut Problems) {
         "must be at most 24h",
     );
     policy.failure_rate.check(found);
+
     let flap = &policy.flap;
     found.unless(
         flap.changes == 0 || (2..=limits::FLAP_CHANGES).contains(&flap.changes),
@@ -160,6 +167,7 @@ fn check_policy(spec: &MonitorSpec, found: &mut Problems) {
         "policy.flap.settle",
         "must be 1s to 24h",
     );
+
     if let Quorum::Count(count) = policy.quorum {
         let named = if spec.every_region() { limits::REGIONS } else { spec.regions.len() };
         found.unless(
@@ -191,6 +199,7 @@ fn check_lists(spec: &MonitorSpec, found: &mut Problems) {
             found.unless(!spec.notify[..index].contains(channel), &field, "must not repeat");
         }
     }
+
     if spec.depends_on.len() > limits::PARENTS {
         found.unless(false, "depends_on", "must be at most 16 monitors");
     } else {
@@ -201,6 +210,7 @@ fn check_lists(spec: &MonitorSpec, found: &mut Problems) {
             found.unless(!spec.depends_on[..index].contains(parent), &field, "must not repeat");
         }
     }
+
     if spec.labels.len() > limits::LABELS {
         return found.unless(false, "labels", "must be at most 32 labels");
     }

@@ -1,4 +1,4 @@
-//! Section `network`.
+//! Validates the `network` section.
 
 use super::Problems;
 use crate::egress::{self, AddressRule, EgressPolicy};
@@ -10,6 +10,7 @@ use url::{Host, Url};
 pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     check_family(spec, found);
     check_each_address(spec, found);
+
     let network = &spec.network;
     if network.addresses.len() > limits::ADDRESSES {
         return found.unless(false, "network.addresses", "must be at most 16 addresses");
@@ -22,7 +23,8 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
             format!("must be an {} address, as network.family says", shown(network.family)),
         );
         found.unless(!network.addresses[..index].contains(address), &field, "must not repeat");
-        // Each host decides about private addresses. Metadata addresses are never allowed.
+        // Only reject metadata addresses here. Private addresses are subject to each agent's own
+        // egress policy.
         let metadata = EgressPolicy::default().judge(*address);
         found.unless(
             !matches!(metadata, Err(AddressRule::Metadata(_))),
@@ -43,18 +45,19 @@ fn check_each_address(spec: &MonitorSpec, found: &mut Problems) {
     found.unless(!spec.network.each_address, "network.each_address", rule);
 }
 
-/// Refuses literal addresses of a family that the monitor excludes. Such a check could never
-/// connect.
+/// Rejects IP literals in an address family that the monitor excludes, because the check could
+/// never connect.
 fn check_family(spec: &MonitorSpec, found: &mut Problems) {
     let family = spec.network.family;
-    // `network.addresses` replace the address of the host itself.
+    // The host's own address is irrelevant if `network.addresses` overrides it.
     let is_own = spec.network.addresses.is_empty();
     let http = (spec.kind == Kind::Http).then_some(&spec.http);
     let proxy = http.and_then(|http| http.proxy.as_deref());
-    let server = spec.dns.server.as_deref().filter(|_| spec.kind == Kind::Dns && is_own);
-    // A proxy connects to the target itself, and a dns check only asks for it.
+    let server = if spec.kind == Kind::Dns && is_own { spec.dns.server.as_deref() } else { None };
+    // The agent does not connect to the target directly when it uses a proxy or runs a DNS check.
     let target = (is_own && proxy.is_none() && spec.kind != Kind::Dns).then_some(&*spec.target);
     let proxy_url = |text| egress::parse_proxy(text).ok().map(|proxy| proxy.url);
+
     for (field, url) in [
         ("target", target.and_then(url)),
         ("http.proxy", proxy.and_then(proxy_url)),
@@ -73,7 +76,7 @@ fn check_family(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
-/// Reads a URL, or a host with or without a port.
+/// Parses a URL, or a host with an optional port.
 fn url(text: &str) -> Option<Url> {
     if text.contains("://") {
         return egress::parse_url(text).ok();

@@ -1,11 +1,13 @@
-//! Limits for regular expressions. Each has its own, and all of a monitor share a budget, because
-//! an agent holds the patterns of 10,000 monitors.
+//! Enforces the per-monitor budget for regular expressions.
+//!
+//! The budget applies on top of each pattern's own limits, because an agent may keep the patterns
+//! of 10,000 monitors in memory.
 
 use super::Problems;
 use crate::limits::{PATTERNS, PATTERNS_BYTES, PATTERNS_COMPILED_BYTES};
 use crate::pattern::Pattern;
 
-/// What the patterns so far use of the budget.
+/// The resources used by the patterns validated so far.
 #[derive(Default)]
 pub(super) struct Spent {
     count: usize,
@@ -22,9 +24,9 @@ impl Spent {
 }
 
 impl Problems {
-    /// Checks that the pattern `source` is valid and fits into the budget.
+    /// Checks that `source` is a valid pattern and fits within the budget.
     pub(super) fn pattern(&mut self, field: &str, source: &str) {
-        // The monitor is refused already, so compiling more only costs time.
+        // The monitor has already been rejected, so don't waste time compiling more patterns.
         if !self.spent.is_within() {
             return;
         }
@@ -34,15 +36,17 @@ impl Problems {
         }
     }
 
-    /// Charges valid patterns to the budget, and reports the first field that exceeds it.
+    /// Charges compiled patterns to the budget. Only the first field to exceed it is reported.
     pub(crate) fn patterns(&mut self, field: &str, patterns: &[&Pattern]) {
         if !self.spent.is_within() {
             return;
         }
+
         let spent = &mut self.spent;
         spent.count += patterns.len();
         spent.source_bytes += patterns.iter().map(|p| p.source_bytes()).sum::<usize>();
         spent.compiled_bytes += patterns.iter().map(|p| p.compiled_bytes()).sum::<usize>();
+
         let fits = self.spent.is_within();
         self.unless(
             fits,

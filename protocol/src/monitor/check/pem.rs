@@ -1,10 +1,10 @@
-//! Checks that a text is PEM (RFC 7468). The agent reads the content of the blocks.
+//! Validates PEM structure (RFC 7468). Parsing the contents of each block is left to the agent.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-/// The labels of all blocks, in order. `None` if a block is broken. Text outside of blocks is
-/// ignored, as in other programs.
+/// Returns the label of each PEM block in order, or `None` if any block is malformed. As in other
+/// tools, text between blocks is ignored.
 pub(super) fn labels(text: &str) -> Option<Vec<&str>> {
     let mut found = Vec::new();
     let mut lines = text.lines().map(str::trim);
@@ -18,7 +18,8 @@ pub(super) fn labels(text: &str) -> Option<Vec<&str>> {
                 None => content.push_str(line),
             }
         };
-        // Old encrypted keys have header lines, which are not base64.
+
+        // This also rejects legacy encrypted keys, whose header lines are not valid base64.
         if end != label || content.is_empty() || STANDARD.decode(content).is_err() {
             return None;
         }

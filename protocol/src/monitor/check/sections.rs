@@ -1,4 +1,5 @@
-//! Refuses sections of other kinds: nothing would read them, and somebody would rely on them.
+//! Rejects sections that belong to other monitor kinds, because users might rely on options that
+//! have no effect.
 
 use super::Problems;
 use crate::monitor::{Kind, MonitorSpec};

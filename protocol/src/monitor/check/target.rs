@@ -1,4 +1,4 @@
-//! The target, which depends on the kind.
+//! Validates the target, whose format depends on the monitor's kind.
 
 use super::Problems;
 use crate::egress::{self, AddressRule};
@@ -17,12 +17,12 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
         }
         Target::Url | Target::Socket => judge_url(&as_http(spec), "target", found),
         Target::Host(port) => endpoint(spec, port, found),
-        // No check connects to a name that it only asks about.
+        // The name is only looked up and never connected to, so the egress rules do not apply.
         Target::Question => {}
     }
 }
 
-/// Checks the URL of a request.
+/// Validates a request URL.
 pub(crate) fn judge_url(text: &str, field: &str, found: &mut Problems) {
     if text.len() > limits::TARGET_BYTES {
         return found.unless(false, field, "must be at most 2048 bytes");
@@ -43,7 +43,8 @@ fn is_socket(target: &str) -> bool {
     scheme.is_some_and(|scheme| ["ws", "wss", "http", "https"].contains(&scheme.as_str()))
 }
 
-/// The URL of a request. Only `kind: websocket` may use another scheme.
+/// Returns the target as an HTTP URL. Only WebSocket monitors may use other schemes, which are
+/// converted.
 fn as_http(spec: &MonitorSpec) -> String {
     match spec.kind {
         Kind::Websocket => websocket::as_http(&spec.target),
@@ -59,6 +60,7 @@ fn endpoint(spec: &MonitorSpec, port: Port, found: &mut Problems) {
         };
         return found.unless(false, "target", rule);
     }
+
     let endpoint = match egress::parse_endpoint(&spec.target) {
         Ok(endpoint) => endpoint,
         Err(rule) => return found.unless(false, "target", rule.to_string()),
@@ -73,13 +75,14 @@ fn endpoint(spec: &MonitorSpec, port: Port, found: &mut Problems) {
         "target",
         "must be a host without a port",
     );
+
     judge_host(&endpoint.url, "target", found);
     if super::tls::speaks_tls(spec) {
         judge_tls_host(&endpoint.url, "target", found);
     }
 }
 
-/// TLS verifies the certificate against the host, so the host must be able to have one.
+/// Checks that the host can appear in a certificate, as TLS verification requires.
 pub(super) fn judge_tls_host(url: &Url, field: &str, found: &mut Problems) {
     found.unless(
         url.host().is_some_and(|host| egress::is_tls_host(&host)),
@@ -88,7 +91,7 @@ pub(super) fn judge_tls_host(url: &Url, field: &str, found: &mut Problems) {
     );
 }
 
-/// Each host decides about private addresses. Metadata addresses are never allowed.
+/// Rejects cloud metadata services. Private addresses are left to each agent's own egress policy.
 pub(super) fn judge_host(url: &Url, field: &str, found: &mut Problems) {
     let reachable = match egress::EgressPolicy::default().judge_url_host(url) {
         Err(AddressRule::Metadata(_) | AddressRule::MetadataName(_)) => false,

@@ -1,4 +1,4 @@
-//! Section `tcp`.
+//! Validates the `tcp` section.
 
 use super::Problems;
 use crate::limits;
@@ -9,6 +9,7 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     if steps.len() > limits::TCP_STEPS {
         return found.unless(false, "tcp.steps", "must be at most 16 steps");
     }
+
     let starts = steps.iter().filter(|step| **step == Step::Starttls).count();
     let ways = usize::from(spec.tcp.tls) + usize::from(spec.tls.starttls.is_some()) + starts;
     found.unless(
@@ -16,6 +17,7 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
         "tcp",
         "must begin TLS at most once: by tcp.tls, by tls.starttls or by one step \"starttls\"",
     );
+
     for (index, step) in steps.iter().enumerate() {
         check_step(&format!("tcp.steps[{index}]"), step, found);
     }

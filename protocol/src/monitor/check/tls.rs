@@ -1,4 +1,4 @@
-//! Section `tls`.
+//! Validates the `tls` section.
 
 use super::{Problems, pem};
 use crate::egress::{self, is_tls_host};
@@ -13,6 +13,7 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     if !speaks_tls(spec) {
         return found.unless(false, "tls", "must be absent where no TLS is spoken");
     }
+
     check_certificates(tls, found);
     check_pins(tls, found);
     if let Some(name) = &tls.server_name {
@@ -28,7 +29,7 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     check_dialogue(spec, found);
 }
 
-/// Whether a check may get a certificate.
+/// Returns `true` if the monitor's checks may perform a TLS handshake.
 pub(super) fn speaks_tls(spec: &MonitorSpec) -> bool {
     (spec.kind.info().speaks_tls)(spec)
 }
@@ -48,6 +49,7 @@ fn check_certificates(tls: &TlsOptions, found: &mut Problems) {
             "must hold 1 to 64 certificates in PEM form",
         );
     }
+
     if let Some(pem) = &tls.key {
         let keys = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"];
         let is_key = pem.len() <= limits::PEM_BYTES
@@ -60,6 +62,7 @@ fn check_certificates(tls: &TlsOptions, found: &mut Problems) {
             "must be a private key in PEM form, without a password, of at most 65536 bytes",
         );
     }
+
     found.unless(
         tls.key.is_some() || tls.certificate.is_none(),
         "tls.key",
@@ -85,12 +88,15 @@ fn check_pins(tls: &TlsOptions, found: &mut Problems) {
     }
 }
 
-/// Client certificates and pins are only for the target's own origin. An `http://` target has no
-/// TLS, and the `https://` that it may redirect to is another origin.
+/// Rejects client certificates, pins and server names for `http://` targets.
+///
+/// These options apply only to the target's own origin, and any `https://` URL that it redirects to
+/// is a different origin.
 fn check_origin(spec: &MonitorSpec, found: &mut Problems) {
     if spec.kind != Kind::Http || super::http::speaks_tls(spec) {
         return;
     }
+
     let tls = &spec.tls;
     for (absent, field) in [
         (tls.server_name.is_none(), "tls.server_name"),
@@ -108,6 +114,7 @@ fn check_dialogue(spec: &MonitorSpec, found: &mut Problems) {
     let only_there = "must be absent unless kind is tcp or tls";
     found.unless(has_dialogue || tls.starttls.is_none(), "tls.starttls", only_there);
     found.unless(has_dialogue || tls.alpn.is_empty(), "tls.alpn", only_there);
+
     let fits = |name: &String| (1..=limits::ALPN_BYTES).contains(&name.len());
     found.unless(
         tls.alpn.len() <= limits::ALPN_PROTOCOLS && tls.alpn.iter().all(fits),

@@ -1,28 +1,29 @@
-//! `http.auth`: the credentials of a request.
+//! Request credentials (`http.auth`).
 
 use crate::json::trimmed;
 use crate::placeholders::filled;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// Credentials of a request.
+/// The authentication method and credentials for a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum Auth {
-    /// RFC 7617.
+    /// HTTP Basic authentication (RFC 7617).
     Basic(Basic),
-    /// RFC 6750, with the token.
+    /// A bearer token (RFC 6750).
     Bearer(String),
-    /// RFC 7616.
+    /// HTTP Digest authentication (RFC 7616).
     Digest(Basic),
-    /// A token that the agent fetches with client credentials (RFC 6749, section 4.4).
+    /// An OAuth 2.0 token that the agent obtains with the client credentials grant (RFC 6749,
+    /// section 4.4).
     Oauth2(Oauth2),
     /// AWS Signature Version 4.
     AwsSigv4(AwsSigv4),
 }
 
 impl Auth {
-    /// The texts in which a step of a flow may use values of earlier steps.
+    /// Returns the strings that may contain placeholders for values captured by earlier flow steps.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         let (first, second) = match self {
             Self::Basic(login) => (Some(&login.username), Some(&login.password)),
@@ -32,7 +33,7 @@ impl Auth {
         first.into_iter().chain(second).map(String::as_str)
     }
 
-    /// Replaces each `{{name}}` in [`Self::texts`] by its `value`.
+    /// Returns a copy with each `{{name}}` in [`Self::templates`] replaced by `lookup(name)`.
     #[must_use]
     pub fn filled(&self, value: impl Fn(&str) -> String) -> Self {
         match self {
@@ -46,7 +47,7 @@ impl Auth {
     }
 }
 
-/// A user and a password.
+/// A user name and password.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -55,7 +56,7 @@ pub struct Basic {
     pub password: String,
 }
 
-/// A client of a token server.
+/// OAuth 2.0 client credentials.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -65,15 +66,15 @@ pub struct Oauth2 {
     #[serde(deserialize_with = "trimmed")]
     pub client_id: String,
     pub client_secret: String,
-    /// A list, or one text with spaces between them.
+    /// The scopes to request, as a list or a space-separated string.
     #[serde(default, deserialize_with = "scopes", skip_serializing_if = "Vec::is_empty")]
     pub scopes: Vec<String>,
-    /// The API that the token is for, if the provider asks for that.
+    /// The API that the token is intended for. Required by some providers.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub audience: Option<String>,
 }
 
-/// The keys of an AWS user, and what they sign for.
+/// AWS credentials, and the region and service to sign requests for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -82,13 +83,13 @@ pub struct AwsSigv4 {
     pub access_key_id: String,
     #[serde(deserialize_with = "trimmed")]
     pub secret_access_key: String,
-    /// Only temporary keys have one.
+    /// The session token. Required only for temporary credentials.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub session_token: Option<String>,
-    /// For example `eu-west-1`.
+    /// The AWS region, for example `eu-west-1`.
     #[serde(deserialize_with = "trimmed")]
     pub region: String,
-    /// For example `execute-api`, `lambda` or `s3`.
+    /// The AWS service, for example `execute-api`, `lambda` or `s3`.
     #[serde(deserialize_with = "trimmed")]
     pub service: String,
 }
@@ -100,6 +101,7 @@ fn scopes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::
         Text(String),
         List(Vec<String>),
     }
+
     let text = match Scopes::deserialize(deserializer)? {
         Scopes::Text(text) => text,
         Scopes::List(list) => list.join(" "),

@@ -1,27 +1,27 @@
-//! Section `dns`.
+//! The `dns` section of a monitor.
 
 use super::is_default;
 use crate::json::trimmed;
 use serde::{Deserialize, Serialize};
 
-/// Options of `kind: dns`. The target is the name to look up, or an address for `PTR`.
+/// Options for DNS monitors. The target is the name to look up, or an IP address for `PTR` queries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct DnsOptions {
     pub record: RecordType,
-    /// Name or address, with a port if it is not the default one. For `https` also a URL. By
-    /// default the name servers of the agent's system, in their order.
+    /// The DNS server to query, as a host name or IP address with an optional port. The `https`
+    /// transport also accepts a URL. Defaults to the agent's system resolvers, tried in order.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub server: Option<String>,
     #[serde(skip_serializing_if = "is_default")]
     pub transport: DnsTransport,
-    /// Whether the server may ask other servers (RD).
+    /// Whether to set the recursion desired (RD) flag.
     #[serde(skip_serializing_if = "is_true")]
     pub recursion: bool,
 }
 
-/// The type of record to ask for.
+/// The DNS record type to query.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -31,7 +31,7 @@ pub enum RecordType {
     Aaaa,
     Caa,
     Cname,
-    /// RFC 9460, as `SVCB`.
+    /// A service binding for HTTPS, in the same format as `SVCB` (RFC 9460).
     Https,
     Mx,
     Ns,
@@ -39,13 +39,13 @@ pub enum RecordType {
     Soa,
     Srv,
     Svcb,
-    /// RFC 6698.
+    /// A DANE certificate association (RFC 6698).
     Tlsa,
     Txt,
 }
 
 impl RecordType {
-    /// The word in a zone file.
+    /// Returns the type's name as written in a zone file.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::A => "A",
@@ -65,25 +65,25 @@ impl RecordType {
     }
 }
 
-/// The transport of the query.
+/// The protocol used to send a DNS query.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum DnsTransport {
-    /// Repeats the query over TCP if the answer is truncated.
+    /// UDP, retrying over TCP if the response is truncated.
     #[default]
     Udp,
     Tcp,
-    /// RFC 7858, port 853.
+    /// DNS over TLS (RFC 7858), on port 853.
     Tls,
-    /// RFC 8484, port 443, path `/dns-query`.
+    /// DNS over HTTPS (RFC 8484), on port 443 with the path `/dns-query`.
     Https,
-    /// RFC 9250, port 853.
+    /// DNS over QUIC (RFC 9250), on port 853.
     Quic,
 }
 
 impl DnsTransport {
-    /// The port to use if the server has none.
+    /// Returns the transport's default port.
     pub fn port(self) -> u16 {
         match self {
             Self::Udp | Self::Tcp => 53,
@@ -92,7 +92,7 @@ impl DnsTransport {
         }
     }
 
-    /// Whether this transport uses TLS.
+    /// Returns `true` if the transport uses TLS.
     pub fn is_encrypted(self) -> bool {
         matches!(self, Self::Tls | Self::Https | Self::Quic)
     }

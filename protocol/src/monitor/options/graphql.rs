@@ -1,4 +1,4 @@
-//! Section `http.graphql`.
+//! The `http.graphql` section of a monitor.
 
 use super::{HttpOptions, Method};
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ use std::borrow::Cow;
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Graphql {
-    /// Such as `query ($id: ID!) { order(id: $id) { state } }`.
+    /// The query, such as `query ($id: ID!) { order(id: $id) { state } }`.
     pub query: String,
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     #[cfg_attr(feature = "openapi", schema(value_type = Object, required = false))]
@@ -18,9 +18,9 @@ pub struct Graphql {
 }
 
 impl Graphql {
-    /// The body of its request.
+    /// Returns the JSON request body.
     pub fn body(&self) -> String {
-        // `{{` would begin a placeholder. JSON can spell the query without it.
+        // Escape `{{` in the query so that it is not mistaken for a placeholder.
         let query = json!(self.query).to_string().replace("{{", "{\\u007b");
         match self.variables.is_empty() {
             true => format!(r#"{{"query":{query}}}"#),
@@ -28,7 +28,7 @@ impl Graphql {
         }
     }
 
-    /// The texts among the values of its variables.
+    /// Returns every string value in the variables, including nested ones.
     pub(super) fn variable_texts(&self) -> impl Iterator<Item = &str> {
         let mut open: Vec<&Value> = self.variables.values().collect();
         std::iter::from_fn(move || {
@@ -45,7 +45,7 @@ impl Graphql {
 }
 
 impl HttpOptions {
-    /// The options with `graphql` spelt out as method, header and body.
+    /// Returns the options with `graphql` expanded into the equivalent method, header and body.
     pub fn as_sent(&self) -> Cow<'_, Self> {
         let Some(graphql) = &self.graphql else { return Cow::Borrowed(self) };
         let body = Some(graphql.body());

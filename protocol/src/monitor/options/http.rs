@@ -1,4 +1,4 @@
-//! Section `http`.
+//! The `http` section of a monitor.
 
 use super::{Auth, Graphql, is_default};
 use crate::json::trimmed;
@@ -6,7 +6,8 @@ use crate::limits::RESPONSE_BODY_BYTES;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Options of `kind: http`. `auth`, `proxy` and `verify` also apply to `flow`, `websocket` and `grpc`.
+/// Options for HTTP monitors. `auth`, `proxy` and `verify` also apply to `flow`, `websocket` and
+/// `grpc` monitors.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -14,47 +15,53 @@ pub struct HttpOptions {
     pub method: Method,
     pub headers: BTreeMap<String, String>,
     pub body: Option<String>,
-    /// Sends a GraphQL query as a POST. The check fails if the answer has `errors`.
+    /// Sends a GraphQL query as a POST request. The check fails if the response contains `errors`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub graphql: Option<Box<Graphql>>,
-    /// Redirects to follow; 0 checks the first answer.
+    /// Maximum number of redirects to follow. Set to 0 to check the first response.
     pub redirects: u8,
-    /// A redirect fails the check unless it leads to this URL or below its path. Also for `flow`.
+    /// Restricts redirects to this URL and the paths under it. Any other redirect fails the check.
+    /// Also applies to `flow` monitors.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub redirects_within: Option<String>,
-    /// Whether certificates must be valid.
+    /// Whether to verify TLS certificates.
     pub verify: bool,
     #[serde(skip_serializing_if = "is_default")]
     pub version: HttpVersion,
-    /// Credentials. They are sent only to the target's own origin, never to where it redirects.
+    /// Credentials for the request. They are sent only to the target's origin, and never follow a
+    /// redirect to another origin.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auth: Option<Auth>,
-    /// `http://`, `https://` or `socks5://` with host and port, and with user and password if the
-    /// proxy needs them.
+    /// An `http://`, `https://` or `socks5://` proxy URL with a host and port, and optionally a
+    /// user name and password.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub proxy: Option<String>,
-    /// Ask for a compressed answer (gzip, br, zstd). Compressed answers are always decoded.
+    /// Whether to request a compressed response (gzip, br or zstd). Compressed responses are
+    /// decoded regardless of this setting.
     #[serde(skip_serializing_if = "is_default")]
     pub compression: bool,
-    /// Bytes of the decoded body to read; the rest is cut off. The default is 1 MiB, and the most 16 MiB.
+    /// Maximum number of decoded body bytes to read. Longer bodies are truncated. Defaults to 1 MiB
+    /// and can be up to 16 MiB.
     #[serde(skip_serializing_if = "is_whole")]
     pub body_limit: u32,
-    /// The answer does not end, as with server-sent events. The check ends when its expectations hold.
+    /// Treats the response as an endless stream, such as server-sent events. The check finishes as
+    /// soon as its expectations are met.
     #[serde(skip_serializing_if = "is_default")]
     pub stream: bool,
-    /// Whether to name the check in the header `X-Hyperverge-Check`.
+    /// Whether to identify the check in an `X-Hyperverge-Check` request header.
     #[serde(skip_serializing_if = "is_true")]
     pub identify: bool,
-    /// A header that names the server behind a load balancer, such as `X-Served-By`. Failed checks
-    /// show its value.
+    /// A response header that identifies the server behind a load balancer, such as `X-Served-By`.
+    /// Its value is shown for failed checks.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub node_header: Option<String>,
-    /// Whether `{{uuid}}` and times such as `{{now}}` are filled in, in target, headers and body.
+    /// Whether to expand `{{uuid}}` and time placeholders such as `{{now}}` in the target, headers
+    /// and body.
     #[serde(skip_serializing_if = "is_default")]
     pub placeholders: bool,
 }
 
-/// Methods a check may use.
+/// An HTTP request method.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -70,7 +77,7 @@ pub enum Method {
 }
 
 impl Method {
-    /// The word in the request line.
+    /// Returns the method as it appears in the request line.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Get => "GET",
@@ -84,26 +91,26 @@ impl Method {
     }
 }
 
-/// The version of HTTP to use.
+/// The HTTP version to use.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum HttpVersion {
-    /// The version that TLS negotiates, 2 or 1.1. Without TLS: 1.1.
+    /// Negotiates HTTP/2 or HTTP/1.1 over TLS, and uses HTTP/1.1 otherwise.
     #[default]
     #[serde(rename = "auto")]
     Auto,
     #[serde(rename = "1.1")]
     Http11,
-    /// Without TLS: with prior knowledge (RFC 9113, section 3.3).
+    /// HTTP/2. Unencrypted connections use prior knowledge (RFC 9113, section 3.3).
     #[serde(rename = "2")]
     Http2,
-    /// Over QUIC; `https` only.
+    /// HTTP/3 over QUIC. Requires an `https` target.
     #[serde(rename = "3")]
     Http3,
 }
 
 impl HttpOptions {
-    /// Only the options that every kind has which speaks HTTP.
+    /// Returns a copy containing only the options shared by all HTTP-based monitor kinds.
     #[must_use]
     pub fn shared(&self) -> Self {
         let (auth, proxy) = (self.auth.clone(), self.proxy.clone());
@@ -111,14 +118,15 @@ impl HttpOptions {
         Self { auth, proxy, redirects_within, verify: self.verify, ..Self::default() }
     }
 
-    /// The names between double braces in a request with these options to `url`.
+    /// Returns the names of all `{{…}}` placeholders in `url`, the headers, the body and the
+    /// GraphQL variables.
     pub fn placeholders_in<'a>(&'a self, url: &'a str) -> impl Iterator<Item = &'a str> {
         let texts = self.headers.values().chain(&self.body).map(String::as_str).chain([url]);
         let variables = self.graphql.iter().flat_map(|it| it.variable_texts());
         texts.chain(variables).flat_map(crate::placeholders::names)
     }
 
-    /// Whether the monitor reads more of a body than the default.
+    /// Returns `true` if `body_limit` is above the default.
     pub fn takes_large_body(&self) -> bool {
         self.body_limit as usize > RESPONSE_BODY_BYTES
     }

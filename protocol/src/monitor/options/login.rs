@@ -1,10 +1,10 @@
-//! Section `login`: how a check signs in to a server.
+//! The `login` section, which configures how a check authenticates to a server.
 
 use super::is_default;
 use serde::{Deserialize, Serialize};
 
-/// Credentials for kinds that can log in. Without a user, a check only tests that the server speaks
-/// its protocol.
+/// Credentials for monitor kinds that can log in. Without a user name, the check only verifies that
+/// the server responds with the expected protocol.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -15,20 +15,21 @@ pub struct LoginOptions {
     pub username: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
-    /// For `postgres` and `mysql`. By default the server chooses.
+    /// The database to connect to, for `postgres` and `mysql` monitors. If omitted, the server's
+    /// default is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
 }
 
-/// How the connection is secured before the login.
+/// The encryption to establish before logging in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum Security {
     #[default]
     None,
-    /// TLS after an unencrypted beginning, as the protocol defines it.
+    /// Connects in plain text, then upgrades to TLS using the protocol's own mechanism.
     Starttls,
-    /// TLS from the first byte.
+    /// Uses TLS from the start of the connection.
     Tls,
 }

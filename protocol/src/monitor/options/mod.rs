@@ -1,8 +1,8 @@
-//! Options of a monitor's checks: one file for each section.
+//! Check options, with one file per configuration section.
 //!
-//! Several kinds share `network` and `tls`. Every other section belongs to the kind of its name,
-//! and is refused for other kinds. When a specification is written, fields with default values are
-//! omitted.
+//! The `network` and `tls` sections are shared by several monitor kinds. A section named after a
+//! kind belongs to that kind and is rejected for others. Fields with default values are omitted
+//! when a specification is serialised.
 
 mod auth;
 mod dns;
@@ -24,7 +24,7 @@ pub use network::{Family, NetworkOptions};
 pub use tcp::{Step, TcpOptions};
 pub use tls::{StartTls, TlsOptions, TlsVersion};
 
-/// For `skip_serializing_if`.
+/// Returns `true` if `value` equals its default. Used with `skip_serializing_if`.
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }

@@ -1,33 +1,33 @@
-//! Section `network`: which addresses of a target are used.
+//! The `network` section, which selects the target IP addresses to connect to.
 
 use super::is_default;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// How the target's address is chosen, for every kind.
+/// IP address selection options. These apply to all monitor kinds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct NetworkOptions {
     #[serde(skip_serializing_if = "is_default")]
     pub family: Family,
-    /// Addresses to use for the target's host instead of a lookup. A redirect to another host is
-    /// still looked up.
+    /// IP addresses to use for the target host instead of a DNS lookup. Redirects to other hosts
+    /// are still resolved normally.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub addresses: Vec<IpAddr>,
-    /// Check every address, at most 16, instead of the first that answers. If some fail, the check
-    /// is `degraded`. If all fail, it fails.
+    /// Checks every IP address (up to 16) instead of the first that responds. The check is
+    /// `degraded` if some addresses fail, and fails if all do.
     #[serde(skip_serializing_if = "is_default")]
     pub each_address: bool,
 }
 
-/// Which addresses may be used.
+/// The IP address family to use.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum Family {
-    /// IPv6 first, then IPv4.
+    /// Tries IPv6 first, then IPv4.
     #[default]
     Any,
     Ipv4,
@@ -35,7 +35,7 @@ pub enum Family {
 }
 
 impl Family {
-    /// Whether `address` may be used.
+    /// Returns `true` if `address` belongs to an allowed family.
     pub fn allows(self, address: IpAddr) -> bool {
         match self {
             Self::Any => true,

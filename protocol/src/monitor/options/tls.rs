@@ -1,24 +1,25 @@
-//! Section `tls`: whom to trust and what to offer, for every check that uses TLS.
+//! The `tls` section, which configures trust and handshake parameters for all checks that use TLS.
 
 use super::is_default;
 use crate::json::trimmed;
 use serde::{Deserialize, Serialize};
 
-/// Options of every TLS handshake that a check makes with its target.
+/// Options for TLS connections to the target.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TlsOptions {
-    /// Whether certificates must be valid. `http.verify` means the same.
+    /// Whether to verify TLS certificates. Equivalent to `http.verify`.
     #[serde(skip_serializing_if = "is_true")]
     pub verify: bool,
-    /// The name to request (SNI) and to verify, instead of the target's host.
+    /// The server name to use for SNI and certificate verification. Defaults to the target host.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub server_name: Option<String>,
-    /// Certificates (PEM) to trust instead of the public roots and the agent's own.
+    /// PEM-encoded CA certificates to trust instead of the public roots and those configured on the
+    /// agent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
-    /// The client's certificate chain (PEM), leaf first, for servers that ask for one.
+    /// The PEM-encoded client certificate chain for mTLS, starting with the leaf.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
     /// The private key of `certificate` (PEM: PKCS#8, PKCS#1 or SEC1).
@@ -27,18 +28,18 @@ pub struct TlsOptions {
     /// SHA-256 fingerprints (64 hex digits) of accepted leaf certificates.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub pins: Vec<String>,
-    /// The lowest version to accept.
+    /// The minimum TLS version to accept.
     #[serde(skip_serializing_if = "is_default")]
     pub min_version: TlsVersion,
-    /// Protocols to offer (ALPN), for kinds `tls` and `tcp`.
+    /// ALPN protocols to offer, for `tls` and `tcp` monitors.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub alpn: Vec<String>,
-    /// The protocol that starts TLS after an unencrypted beginning, for kinds `tls` and `tcp`.
+    /// The protocol used to upgrade a plain-text connection to TLS, for `tls` and `tcp` monitors.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub starttls: Option<StartTls>,
 }
 
-/// Supported versions. A server with an older one fails with `tls_weak`.
+/// A supported TLS version. Checks fail with `tls_weak` if the server only offers older versions.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -51,24 +52,24 @@ pub enum TlsVersion {
     Tls13,
 }
 
-/// Protocols that begin unencrypted.
+/// A protocol that upgrades a plain-text connection to TLS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum StartTls {
-    /// RFC 3207.
+    /// SMTP `STARTTLS` (RFC 3207).
     Smtp,
-    /// RFC 9051.
+    /// IMAP `STARTTLS` (RFC 9051).
     Imap,
-    /// RFC 2595.
+    /// POP3 `STLS` (RFC 2595).
     Pop3,
-    /// RFC 4217.
+    /// FTP `AUTH TLS` (RFC 4217).
     Ftp,
-    /// RFC 4511, section 4.14.
+    /// The LDAP StartTLS operation (RFC 4511, section 4.14).
     Ldap,
-    /// `SSLRequest` of PostgreSQL's protocol.
+    /// PostgreSQL's `SSLRequest` message.
     Postgres,
-    /// The capability exchange of MySQL's protocol.
+    /// MySQL's capability exchange.
     Mysql,
 }
 

@@ -1,4 +1,5 @@
-//! `kind: flow`: a sequence of requests that share cookies and pass values on.
+//! Flow monitors, which run a sequence of requests that share cookies and pass values to later
+//! steps.
 
 mod check;
 
@@ -11,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Steps of a flow.
+/// Maximum number of steps in a flow.
 pub const STEPS: usize = 20;
-/// Values that one step may take.
+/// Maximum number of values that one step can capture with `take`.
 pub const TAKEN: usize = 16;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
@@ -34,64 +35,69 @@ pub static TIMES: FactInfo = FactInfo {
     about: "How long each step took, such as `sign in 120 ms, order 45 ms`.",
 };
 
-/// Options of `kind: flow`.
+/// Options for flow monitors.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FlowOptions {
-    /// The steps, in order. After one that fails, only those for the clean-up run.
+    /// The steps to run, in order. After a step fails, only `cleanup` steps run.
     pub steps: Vec<FlowStep>,
 }
 
-/// One request. `{{name}}` in its address, `headers`, `body` and `auth` is replaced by a value of an
-/// earlier step, or by a built-in one such as `uuid`.
+/// One request in a flow. `{{name}}` in its URL, `headers`, `body` or `auth` is replaced with a
+/// value captured by an earlier step, or with a built-in value such as `uuid`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FlowStep {
-    /// Names the step in messages.
+    /// The step's name, as shown in messages.
     pub name: String,
     #[serde(default)]
     pub method: Method,
-    /// Path at the target, such as `/orders?draft=1`. Beside `url`, it is empty or absent.
+    /// The request path on the target, such as `/orders?draft=1`. Must be empty or omitted if `url`
+    /// is set.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub path: String,
-    /// A whole URL instead of `path`, for another host. One taken value, such as `{{next}}`, is a
-    /// link: the step asks it unchanged, if it leads to the origin of the target.
+    /// An absolute URL to use instead of `path`, for requests to another host. If it is just one
+    /// captured value, such as `{{next}}`, that link is followed unchanged, provided that it has
+    /// the target's origin.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// Credentials for this step. By default, steps at the target's origin use `http.auth`.
+    /// Credentials for this step. Requests to the target's origin default to `http.auth`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth: Option<Auth>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
-    /// As `expect.status`.
+    /// Accepted status codes, in the same format as `expect.status`.
     #[serde(default = "usual_status", deserialize_with = "status_ranges")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>, example = json!(["200-299"])))]
     pub status: Vec<StatusRange>,
-    /// Expressions about this answer, each of which must be true.
+    /// Expressions that must all be true for this step's response.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub assert: Vec<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub warn: StepWarn,
-    /// Values for later steps by name, each an expression such as `response.json().token`.
+    /// Values to capture for later steps, keyed by name. Each is an expression such as
+    /// `response.json().token`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub take: BTreeMap<String, String>,
-    /// The step is repeated until this expression is true, within the monitor's timeout.
+    /// Repeats the step until this expression is true or the monitor's timeout expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<String>,
-    /// The pause between the tries of `until`. The default is 1s.
+    /// Delay between attempts when `until` is set. Defaults to 1s.
     #[serde(default, deserialize_with = "some_seconds", skip_serializing_if = "Option::is_none")]
     pub every: Option<Span>,
-    /// The step also runs after a failure, if the values that it uses are there.
+    /// Runs the step even after an earlier step fails, provided that the values it uses were
+    /// captured.
     #[serde(default, skip_serializing_if = "is_default")]
     pub cleanup: bool,
 }
 
-/// Soft limits of a step. If it exceeds one, the flow goes on, and is `degraded`.
+/// Warning conditions for a step. If one is not met, the flow continues but the result is
+/// `degraded`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -107,32 +113,35 @@ fn usual_status() -> Vec<StatusRange> {
 }
 
 impl FlowStep {
-    /// The URL of the step, with its placeholders. For a link, the origin that it must stay at.
+    /// Returns the step's URL with placeholders unexpanded. For a step that follows a captured
+    /// link, returns the origin that the link must have.
     pub fn address(&self, target: &str) -> String {
-        let own = self.url.clone().filter(|_| self.link().is_none());
-        own.unwrap_or_else(|| format!("{}{}", origin(target), self.path))
+        match &self.url {
+            Some(url) if self.link().is_none() => url.clone(),
+            _ => format!("{}{}", origin(target), self.path),
+        }
     }
 
-    /// The name of the taken value that is its whole `url`.
+    /// If `url` consists of exactly one captured value, returns that value's name.
     pub fn link(&self) -> Option<&str> {
         let url = self.url.as_deref()?;
         let is_whole = pieces(url).map(|(text, _)| text).eq(["", ""]);
         names(url).next().filter(|name| is_whole && !is_built_in(name))
     }
 
-    /// The names of the values that its request uses.
+    /// Returns the names of the placeholders in the step's request.
     pub fn placeholders(&self) -> impl Iterator<Item = &str> {
         let texts = self.headers.values().chain(&self.body).chain(&self.url).chain([&self.path]);
         texts.map(String::as_str).chain(self.auth.iter().flat_map(Auth::texts)).flat_map(names)
     }
 
-    /// The pause between the tries of `until`.
+    /// Returns the delay between attempts when `until` is set.
     pub fn pause(&self) -> Duration {
         self.every.map_or(Duration::from_secs(1), |every| every.0)
     }
 }
 
-/// A URL without its path, as it is written.
+/// Returns the scheme and authority of `url`, without normalising them.
 fn origin(url: &str) -> &str {
     let host = url.find("://").map_or(0, |at| at + 3);
     &url[..url[host..].find(['/', '?', '#']).map_or(url.len(), |at| host + at)]

@@ -4,16 +4,20 @@ use super::span::{Place, Span, in_order, redacted};
 use super::{names, text};
 use std::ops::Range;
 
-/// The secrets of `text`; `None` when it is neither a JSON document nor several in a row.
+/// Returns the spans of the secrets in `text`, or `None` if it is not a sequence of one or more
+/// JSON documents.
 pub fn spans(text: &str) -> Option<Vec<Span>> {
     if !text.trim_start().starts_with(['{', '[', '"']) {
         return None;
     }
-    // The parser refuses more than 128 nested levels, so the walk stays shallow.
+
+    // Validate first. The parser rejects more than 128 levels of nesting, which bounds the
+    // scanner's recursion.
     let documents = serde_json::Deserializer::from_str(text).into_iter::<serde_json::Value>();
     for document in documents {
         document.ok()?;
     }
+
     let mut walk = Walk { text, found: Vec::new() };
     let (mut at, mut number) = (0, 0);
     while !text[at..].trim().is_empty() {
@@ -23,14 +27,14 @@ pub fn spans(text: &str) -> Option<Vec<Span>> {
     Some(in_order(walk.found))
 }
 
-/// Walks through a text that is valid JSON.
+/// Scans text that is known to be valid JSON.
 struct Walk<'a> {
     text: &'a str,
     found: Vec<Span>,
 }
 
 impl Walk<'_> {
-    /// The end of the value after `at`.
+    /// Scans the next value at or after `pos`, and returns its end offset.
     fn value(&mut self, at: usize, place: Place) -> usize {
         let at = self.space_end(at);
         match self.text[at..].chars().next() {
@@ -49,14 +53,15 @@ impl Walk<'_> {
         }
     }
 
-    /// A string may have a text in another language. Its secrets are only restored to the same
-    /// text.
+    /// Scans a string, which may contain embedded text in another format. Its secrets can only be
+    /// restored if the rest of the string is unchanged.
     fn string(&mut self, range: Range<usize>, place: Place) {
         let inner = &self.text[range.clone()];
         let spans = text::spans(inner, 0, true);
         if spans.is_empty() {
             return;
         }
+
         let place = place.within(&redacted(inner, &spans));
         for (number, span) in spans.into_iter().enumerate() {
             let range = range.start + span.range.start..range.start + span.range.end;
@@ -64,7 +69,8 @@ impl Walk<'_> {
         }
     }
 
-    /// An item is identified by its readable text, because items can change their order.
+    /// Scans an array. Elements can be reordered, so they are identified by their redacted text
+    /// rather than by index.
     fn list(&mut self, mut at: usize, place: Place) -> usize {
         loop {
             at = self.space_end(at);
@@ -86,7 +92,8 @@ impl Walk<'_> {
         }
     }
 
-    /// The readable text of `range`, which contains the spans from `first` on.
+    /// Returns the redacted text of `range`, which must contain every span from index `first_span`
+    /// onwards.
     fn shown(&self, range: Range<usize>, first: usize) -> String {
         let inner = self.found[first..].iter().map(|span| {
             let inner = span.range.start - range.start..span.range.end - range.start;
@@ -96,10 +103,12 @@ impl Walk<'_> {
     }
 
     fn object(&mut self, mut at: usize, place: Place) -> usize {
-        // A GraphQL query decides how its variables are used.
+        // Secrets in GraphQL variables are tied to the query, because the query determines how they
+        // are used.
         let (mut query, mut variables) = (None, 0..0);
-        // Some forms are written as `{"name": "password", "value": "…"}`.
+        // Also detect name-value pairs such as `{"name": "password", "value": "…"}`.
         let (mut called, mut valued): (Option<String>, _) = (None, None);
+
         loop {
             at = self.space_end(at);
             match self.text[at..].chars().next() {
@@ -110,12 +119,14 @@ impl Walk<'_> {
                 }
                 Some(_) => {}
             }
+
             let colon = self.string_end(at);
             let name: String = serde_json::from_str(&self.text[at..colon]).unwrap_or_default();
             let start = self.space_end(self.space_end(colon) + 1);
             let (field, first) = (place.within(&name), self.found.len());
             at = self.value(start, field);
             let value = &self.text[start..at];
+
             match name.to_ascii_lowercase().as_str() {
                 "name" | "key" | "field" => called = called.or(serde_json::from_str(value).ok()),
                 "value" => valued = Some(start..at),
@@ -127,6 +138,7 @@ impl Walk<'_> {
                 self.found.push(Span { json: true, ..Span::new(start..at, field) });
             }
         }
+
         if let Some(query) = query {
             let place = Place::ROOT.within(&self.text[query]);
             let variables = self.found[variables].iter_mut();
@@ -144,7 +156,7 @@ impl Walk<'_> {
         self.text.len() - self.text[at..].trim_start().len()
     }
 
-    /// The end of the string that begins at `at`.
+    /// Returns the end offset of the string that starts at `start`.
     fn string_end(&self, at: usize) -> usize {
         let mut is_escaped = false;
         for (index, byte) in self.text.bytes().enumerate().skip(at + 1) {
@@ -158,7 +170,7 @@ impl Walk<'_> {
     }
 }
 
-/// Whether a value cannot be a secret.
+/// Returns `true` for empty, null and boolean values, which cannot be secrets.
 fn is_plain(value: &str) -> bool {
     ["", "\"\"", "null", "true", "false", "{}", "[]"].contains(&value)
 }
@@ -186,9 +198,11 @@ mod tests {
             assert_eq!(shown, expected);
             serde_json::from_str::<serde_json::Value>(&shown).expect("still JSON");
         }
+
         let two = "{\"a\": 1}\n{\"password\":\n\"b\"}\n";
         let shown = redacted(two, &spans(two).expect("two documents"));
         assert_eq!(shown, "{\"a\": 1}\n{\"password\":\n\"__redacted__\"}\n");
+
         let deep = "[".repeat(60_000) + &"]".repeat(60_000);
         assert_eq!(spans(&deep), None);
     }

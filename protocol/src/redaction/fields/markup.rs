@@ -3,10 +3,11 @@
 use super::names;
 use std::ops::Range;
 
-/// The length of the longest prefix of an element's name, in bytes.
+/// Maximum length of an element's namespace prefix.
 const PREFIX: usize = 64;
 
-/// The text of the element that `name` begins: `<password>…</password>`.
+/// If `name` is in an opening tag, such as `<password>`, returns the range of the element's
+/// content.
 pub(super) fn element(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
     let before = &text[..name.start];
     let is_name = |c: char| c.is_ascii_alphanumeric() || "_-.:".contains(c);
@@ -14,6 +15,7 @@ pub(super) fn element(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
     if prefix > PREFIX || !before[..before.len() - prefix].ends_with('<') {
         return None;
     }
+
     let open = name.end + text[name.end..].find('>')?;
     if text[name.end..open].ends_with('/') || text[name.end..open].contains('<') {
         return None;
@@ -23,19 +25,22 @@ pub(super) fn element(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
     Some(open + 1..open + 1 + close)
 }
 
-/// The value that belongs to a name in an attribute: `name="password"`.
+/// If `word` is an attribute that declares a sensitive name, such as `name="password"`, returns the
+/// range of the associated value.
 pub(super) fn named(text: &str, word: &Range<usize>) -> Option<Range<usize>> {
     let is_name =
         |list: &[&str]| list.iter().any(|one| text[word.clone()].eq_ignore_ascii_case(one));
     if !is_name(&["name", "key", "field", "id"]) {
         return None;
     }
+
     let after = &text[word.end..];
     let given = after.trim_start_matches(['=', '"', '\'', '>', ' ']);
     let end = given.find(['"', '\'', '<', '>', ' ', '\r', '\n', ';', '/']).unwrap_or(given.len());
     if given.len() == after.len() || !names::is_secret(&given[..end]) {
         return None;
     }
+
     let from = text.len() - given.len() + end;
     let before = &text[..word.start];
     let line = before.rfind('\n').map_or(0, |at| at + 1);
@@ -43,10 +48,11 @@ pub(super) fn named(text: &str, word: &Range<usize>) -> Option<Range<usize>> {
         return part(text, from);
     }
     let is_tag = before.rfind(['<', '>']).is_some_and(|at| before[at..].starts_with('<'));
-    is_tag.then(|| value(text, from)).flatten()
+    if is_tag { value(text, from) } else { None }
 }
 
-/// The content of a part of a multipart form. `from` is in the last line of its header.
+/// Returns the range of a multipart part's content. `from` is an offset in the part's last header
+/// line.
 fn part(text: &str, from: usize) -> Option<Range<usize>> {
     let head = &text[from..];
     let blank =
@@ -57,7 +63,8 @@ fn part(text: &str, from: usize) -> Option<Range<usize>> {
     Some(start..start + content[..end].trim_end_matches('\r').len())
 }
 
-/// The value after `from`: the attribute `value` or `content`, the element `value`, or the element's own text.
+/// Returns the range of the value after offset `from`. This is a `value` or `content` attribute, a
+/// `<value>` element, or else the element's own text.
 fn value(text: &str, from: usize) -> Option<Range<usize>> {
     let tag_end = from + text[from..].find('>')?;
     let tag = &text[from..tag_end];
@@ -69,8 +76,9 @@ fn value(text: &str, from: usize) -> Option<Range<usize>> {
         let start = tag_end - given.len() + 1;
         return Some(start..start + given[1..].find(quote)?);
     }
+
     let content = &text[tag_end + 1..];
-    // `<name>password</name><value>…</value>`
+    // Handle sibling elements: `<name>password</name><value>…</value>`.
     if let Some(value) = content.trim_start().strip_prefix("<value>") {
         let start = text.len() - value.len();
         return Some(start..start + value.find("</value>").unwrap_or(value.len()));

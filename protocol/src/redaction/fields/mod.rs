@@ -1,6 +1,7 @@
-//! Finds the values whose names say that they are secret, in a text of any language.
+//! Finds values with sensitive field names, in text of any format.
 //!
-//! Monitors hide them in what they send, and results in what a target answers.
+//! This is used to redact both the requests configured in monitors and the responses stored in
+//! results.
 
 pub mod json;
 mod markup;
@@ -11,10 +12,11 @@ pub mod text;
 
 use span::{Place, Span};
 
-/// Stands for a secret that can be restored. It needs no escaping in JSON, YAML, headers and URLs.
+/// Placeholder for a secret that can be restored later. It needs no escaping in JSON, YAML, headers
+/// or URLs.
 pub const MARKER: &str = "__redacted__";
 
-/// The secrets of `text`, in order.
+/// Returns the spans of the secrets in `text`, sorted by position.
 pub fn spans(text: &str) -> Vec<Span> {
     if pairs::is_form(text) {
         return pairs::spans(text, 0, Place::ROOT);

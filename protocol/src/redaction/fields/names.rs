@@ -1,6 +1,6 @@
-//! Which names make their value a secret.
+//! Heuristics for recognising field names whose values are secret.
 
-/// Words of a name that make its value a secret.
+/// Words that mark a field name as sensitive.
 const WORDS: [&str; 32] = [
     "assertion",
     "auth",
@@ -35,7 +35,7 @@ const WORDS: [&str; 32] = [
     "verifier",
     "xsrf",
 ];
-/// The same at the end of a word, as in `apikey` or `accesstokens`.
+/// Word suffixes that mark a field name as sensitive, as in `apikey` or `accesstokens`.
 const ENDINGS: [&str; 13] = [
     "authorization",
     "cookie",
@@ -51,22 +51,23 @@ const ENDINGS: [&str; 13] = [
     "signature",
     "token",
 ];
-/// The same at its beginning, as in `passwordhash` and `passwort`.
+/// Word stems that mark a field name as sensitive, as in `passwordhash` or `passwort`.
 const BEGINNINGS: [&str; 2] = ["passw", "secretkey"];
-/// English words that end in `key`.
+/// Ordinary English words that happen to end in `key`.
 const NO_KEYS: [&str; 6] = ["donkey", "hockey", "jockey", "monkey", "turkey", "whiskey"];
-/// The last word of names for something about a secret, as in `token_type`.
+/// Final words which indicate metadata about a secret rather than the secret itself, as in
+/// `token_type`.
 const ABOUT: [&str; 19] = [
     "count", "enabled", "endpoint", "expires", "expiry", "length", "limit", "method", "mode",
     "policy", "rate", "required", "size", "timeout", "ttl", "type", "uri", "url", "version",
 ];
-/// The word before `key` in names that are no secret.
+/// Words that make a following `key` non-sensitive, as in `public_key`.
 const PLAIN_KEYS: [&str; 8] =
     ["foreign", "idempotency", "issue", "object", "partition", "primary", "public", "sort"];
-/// The first word of names for an amount, as in `max_tokens`.
+/// Leading words which indicate a quantity rather than a secret, as in `max_tokens`.
 const AMOUNT: [&str; 4] = ["max", "min", "num", "total"];
 
-/// Whether the value of a header, field or parameter with this name is a secret.
+/// Returns `true` if a header, field or parameter with this name holds a secret.
 pub fn is_secret(name: &str) -> bool {
     let words = words(&percent_decoded(name));
     let is_at = |word: Option<&String>, list: &[&str]| {
@@ -75,6 +76,7 @@ pub fn is_secret(name: &str) -> bool {
     let is_plain_key = words.windows(2).any(|pair| {
         PLAIN_KEYS.contains(&pair[0].as_str()) && pair[1].trim_end_matches('s') == "key"
     });
+
     !is_plain_key
         && !is_at(words.last(), &ABOUT)
         && !is_at(words.first(), &AMOUNT)
@@ -82,7 +84,7 @@ pub fn is_secret(name: &str) -> bool {
 }
 
 fn is_secret_word(word: &str) -> bool {
-    // `token2`, `apikeys`.
+    // Ignore trailing digits and plurals, as in `token2` and `apikeys`.
     let word = word.trim_end_matches(|c: char| c.is_ascii_digit());
     let one = word.strip_suffix('s').unwrap_or(word);
     WORDS.contains(&word)
@@ -91,7 +93,7 @@ fn is_secret_word(word: &str) -> bool {
         || BEGINNINGS.iter().any(|begin| word.contains(begin))
 }
 
-/// `X-Api-Key`, `apiKey`, `user[api_key]` as words in lower case.
+/// Splits a name such as `X-Api-Key`, `apiKey` or `user[api_key]` into lower-case words.
 fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_lower = false;
@@ -110,13 +112,14 @@ fn words(name: &str) -> Vec<String> {
     words
 }
 
-/// Reads `%5B` as `[`, and `+` as a space. Everything else stays, also escapes that are not ASCII.
+/// Decodes ASCII percent escapes such as `%5B`, and `+` as a space. Non-ASCII escapes are left
+/// unchanged.
 pub fn percent_decoded(text: &str) -> String {
     let text = text.replace('+', " ");
     let mut parts = text.split('%');
     let mut out = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        // An escape that is not ASCII is no UTF-8 by itself.
+        // A non-ASCII escape is invalid UTF-8 on its own, so decoding fails and the escape is kept.
         let part = format!("%{part}");
         out +=
             percent_encoding::percent_decode_str(&part).decode_utf8().as_deref().unwrap_or(&part);

@@ -1,13 +1,13 @@
-//! Finds secrets in pairs such as `a=1&token=2`: in forms, and in the parameters of URLs.
+//! Finds secrets in key-value pairs such as `a=1&token=2`, as used in forms and URL query strings.
 
 use super::names::{self, percent_decoded};
 use super::span::{Place, Span};
 use super::{json, text};
 
-/// How many texts within each other are searched.
+/// Maximum depth to which nested, encoded values are searched.
 const DEPTH: u32 = 3;
 
-/// Whether `body` is a form and nothing else.
+/// Returns `true` if `body` consists entirely of URL-encoded form data.
 pub fn is_form(body: &str) -> bool {
     let is_name = |c: char| c.is_ascii_alphanumeric() || "_-.%+~*$[]".contains(c);
     let is_pair = |pair: &str| {
@@ -17,7 +17,7 @@ pub fn is_form(body: &str) -> bool {
     !body.contains(char::is_whitespace) && body.split('&').all(is_pair)
 }
 
-/// The secrets of `pairs`, whose first byte is at `offset` of the whole text.
+/// Returns the spans of the secrets in `pairs`, which starts at `offset` in the enclosing text.
 pub fn spans(pairs: &str, offset: usize, place: Place) -> Vec<Span> {
     look(pairs, offset, place, DEPTH)
 }
@@ -39,7 +39,7 @@ fn look(pairs: &str, offset: usize, place: Place, depth: u32) -> Vec<Span> {
     found
 }
 
-/// Whether a value contains a text with a secret in it, such as JSON or another URL.
+/// Returns `true` if `value` embeds a secret, for example within JSON or another URL.
 fn hides(value: &str, depth: u32) -> bool {
     if depth == 0 || !value.contains(['=', '%', ':']) {
         return false;

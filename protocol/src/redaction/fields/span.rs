@@ -1,28 +1,29 @@
-//! A secret within a text.
+//! Locations of secrets within text.
 
 use super::MARKER;
 use sha2::{Digest, Sha256};
 use std::ops::Range;
 
-/// Where a secret is.
+/// The location of a secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
-    /// With its quotes, if it has any.
+    /// The secret's byte range, including any quotes.
     pub range: Range<usize>,
-    /// It is a whole value of a JSON document.
+    /// Whether the span covers a complete JSON value.
     pub json: bool,
-    /// What it belongs to. It can be restored to the same place of a changed text.
+    /// Identifies the secret's field, so that the secret can be restored after the text is edited.
     pub place: Place,
 }
 
-/// A hash of the names around a secret, because a text can have thousands of long names.
+/// A hash of the field names leading to a secret. Hashing bounds memory use, because a text can
+/// contain thousands of long names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place([u8; 32]);
 
 impl Place {
     pub const ROOT: Self = Self([0; 32]);
 
-    /// `inner`, seen from outside this place.
+    /// Returns the hash of the path `inner` nested under this path.
     pub fn around(self, inner: Self) -> Self {
         let mut hash = Sha256::new();
         hash.update(self.0);
@@ -30,7 +31,7 @@ impl Place {
         Self(hash.finalize().into())
     }
 
-    /// The place `name` within this one.
+    /// Returns the hash of the field `name` under this path.
     pub fn within(self, name: &str) -> Self {
         let mut hash = Sha256::new();
         hash.update(self.0);
@@ -45,12 +46,12 @@ impl Span {
     }
 }
 
-/// `text` with the marker in place of each of `spans`.
+/// Replaces each span in `text` with the redaction marker.
 pub fn redacted(text: &str, spans: &[Span]) -> String {
     replaced(text, spans, |span| shown(&text[span.range.clone()], span.json))
 }
 
-/// `text` with something else in place of each of `spans`, which are in order.
+/// Replaces each span in `text` with the result of `replacement`. The spans must be sorted.
 pub fn replaced(text: &str, spans: &[Span], with: impl Fn(&Span) -> String) -> String {
     let mut out = String::with_capacity(text.len());
     let mut done = 0;
@@ -62,8 +63,8 @@ pub fn replaced(text: &str, spans: &[Span], with: impl Fn(&Span) -> String) -> S
     out + &text[done..]
 }
 
-/// The marker in the quotes that the secret has. A number, list or object of JSON gets quotes,
-/// so that the text stays JSON.
+/// Returns the marker, quoted in the same way as `secret`. A JSON number, array or object is
+/// replaced with a quoted marker, so that the document stays valid.
 fn shown(secret: &str, json: bool) -> String {
     let backslashes = secret.len() - secret.trim_start_matches('\\').len();
     let is_quoted = secret[backslashes..].starts_with(['"', '\'', '`']);
@@ -77,7 +78,7 @@ fn shown(secret: &str, json: bool) -> String {
     }
 }
 
-/// Sorts `spans` and leaves out what lies within another.
+/// Sorts `spans` and removes any that overlap an earlier span.
 pub fn in_order(mut spans: Vec<Span>) -> Vec<Span> {
     spans.sort_by_key(|span| (span.range.start, usize::MAX - span.range.end));
     let mut end = 0;

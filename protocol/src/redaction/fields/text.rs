@@ -1,19 +1,21 @@
-//! Finds secrets in texts that are neither JSON nor a form: XML, YAML, settings, multipart,
-//! GraphQL, HTTP requests, and the content of JSON strings.
+//! Finds secrets in text other than JSON and URL-encoded forms: XML, YAML, configuration files,
+//! multipart bodies, GraphQL, HTTP requests and the contents of JSON strings.
 //!
-//! If the end of a value is not clear, it ends later. It is better to hide too much than too
-//! little.
+//! When the end of a value is ambiguous, the longer match wins, because hiding too much is safer
+//! than hiding too little.
 
 use super::markup;
 use super::names;
 use super::span::{Place, Span, in_order};
 use std::ops::Range;
 
-/// The length of the shortest token after `Bearer` and `Basic`.
+/// Minimum length of a token after `Bearer` or `Basic`.
 const TOKEN: usize = 8;
 
-/// The secrets of `text`, whose first byte is at `offset` of the whole text. `escaped`: it is the
-/// content of a JSON string, in which `\n` ends a line.
+/// Returns the spans of the secrets in `text`, which starts at `offset` in the enclosing text.
+///
+/// Set `is_json_escaped` if `text` is the content of a JSON string, so that escaped newlines end a
+/// line.
 pub fn spans(text: &str, offset: usize, escaped: bool) -> Vec<Span> {
     let scan = Scan { text, escaped };
     let mut found = Vec::new();
@@ -34,19 +36,20 @@ struct Scan<'a> {
 }
 
 impl Scan<'_> {
-    /// The next run of letters, digits and what joins them in a name.
+    /// Returns the range of the next word, which consists of letters, digits and the punctuation
+    /// allowed in names.
     fn word(&self, from: usize) -> Option<Range<usize>> {
         let joins = |c: char| c.is_alphanumeric() || "_-.%".contains(c);
         let start = from + self.text[from..].find(joins)?;
         let rest = &self.text[start..];
         let end = start + rest.find(|c| !joins(c)).unwrap_or(rest.len());
-        // The letter of an escape such as `\n` does not belong to the word.
+        // Exclude the letter of a preceding escape sequence, such as `\t`, from the word.
         let is_escape =
             self.escaped && self.text[..start].ends_with('\\') && rest.starts_with(['n', 'r', 't']);
         Some(start + usize::from(is_escape)..end)
     }
 
-    /// The secret that belongs to the name `word`.
+    /// Returns the range of the secret introduced by `word`, if any.
     fn secret(&self, word: &Range<usize>) -> Option<Range<usize>> {
         let (name, after) = (&self.text[word.clone()], &self.text[word.end..]);
         if after.starts_with("://") {
@@ -61,14 +64,15 @@ impl Scan<'_> {
         if let Some(value) = markup::named(self.text, word) {
             return Some(value);
         }
-        // A variable of GraphQL is only declared here, and has no value.
+
+        // Skip GraphQL variable declarations (`$key: ID`), which have a type rather than a value.
         if !names::is_secret(name) || self.text[..word.start].ends_with('$') {
             return None;
         }
         markup::element(self.text, word).or_else(|| self.value(word))
     }
 
-    /// The password of `user:password@host`.
+    /// Returns the range of the password in `user:password@host`.
     fn password(&self, start: usize) -> Option<Range<usize>> {
         let rest = &self.text[start..];
         let ends = |c: char| c.is_whitespace() || "/?#\"'<>\\".contains(c);
@@ -78,7 +82,7 @@ impl Scan<'_> {
         Some(start + colon + 1..start + user.len())
     }
 
-    /// The token of `Bearer …` and `Basic …`.
+    /// Returns the range of the token in `Bearer …` or `Basic …`.
     fn token(&self, end: usize) -> Option<Range<usize>> {
         let rest = self.text[end..].strip_prefix(' ')?;
         let joins = |c: char| c.is_ascii_alphanumeric() || "-._~+/=".contains(c);
@@ -86,7 +90,7 @@ impl Scan<'_> {
         (token.len() >= TOKEN).then(|| end + 1..end + 1 + token.len())
     }
 
-    /// What follows `name: ` or `name=`.
+    /// Returns the range of the value after `name: ` or `name=`.
     fn value(&self, word: &Range<usize>) -> Option<Range<usize>> {
         let closing = ['\\', '"', '\'', '`', ']', ' ', '\t'];
         let after = self.text[word.end..].trim_start_matches(closing);
@@ -100,10 +104,13 @@ impl Scan<'_> {
         if let Some(to) = self.quoted(from) {
             return Some(from..to);
         }
+
         let ends_pair = sign == '=' && value.len() == after.len();
         let to = self.line_end(from, ends_pair);
         let mut line = self.text[from..to].trim_end();
-        // `{ user: me, key: x }` and `orders(key: x)` hold several values on a line.
+
+        // Inside brackets, as in `{ user: me, key: x }` or `orders(key: x)`, the value ends at the
+        // next delimiter rather than at the end of the line.
         let before = self.text[..word.start].rfind(['\n', '{', '(']);
         if before.is_some_and(|at| !self.text[at..].starts_with('\n')) {
             line = &line[..line.find([',', ')', '}']).unwrap_or(line.len())];
@@ -114,24 +121,26 @@ impl Scan<'_> {
         Some(from..from + line.len())
     }
 
-    /// Whether `value` is a GraphQL variable: `$key` with the declaration `$key: ID`.
+    /// Returns `true` if `value` refers to a declared GraphQL variable, such as `$key` with
+    /// `$key: ID`.
     fn is_variable(&self, value: &str) -> bool {
         let Some(name) = value.strip_prefix('$') else { return false };
         let end = name.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(name.len());
         end > 0 && self.text.contains(&format!("{}:", &value[..=end]))
     }
 
-    /// The end of a quoted value that begins at `from`, quotes included.
+    /// If a quoted value starts at `from`, returns the offset just past its closing quote.
     fn quoted(&self, from: usize) -> Option<usize> {
         let value = &self.text[from..];
         let backslashes = value.len() - value.trim_start_matches('\\').len();
         let quote = value[backslashes..].chars().next().filter(|c| "\"'`".contains(*c))?;
+
         let mut at = backslashes + 1;
         loop {
             let found = at + value[at..].find(quote)?;
             let before = &value[..found];
             let escapes = before.len() - before.trim_end_matches('\\').len();
-            // With more backslashes, the quote belongs to a text further in.
+            // A quote with more backslashes than the opening quote belongs to a nested string.
             if escapes == backslashes || backslashes == 0 && escapes.is_multiple_of(2) {
                 return Some(from + found + 1);
             }
@@ -139,7 +148,8 @@ impl Scan<'_> {
         }
     }
 
-    /// The end of the line, or of the pair, in which `from` is.
+    /// Returns the end of the line that contains `from`, or of the key-value pair if
+    /// `stop_at_ampersand` is set.
     fn line_end(&self, from: usize, ends_pair: bool) -> usize {
         let mut chars = self.text[from..].char_indices();
         while let Some((at, c)) = chars.next() {
@@ -152,12 +162,14 @@ impl Scan<'_> {
         self.text.len()
     }
 
-    /// The end of a YAML block: the lines after `line_end` that are indented deeper than the
-    /// line of `start`, or are items of a list there.
+    /// Returns the end of the YAML block whose key is at `start`. The block consists of the lines
+    /// after `line_end` that are indented further than the key, or are list items at the same
+    /// level.
     fn block_end(&self, start: usize, line_end: usize) -> usize {
         let indent = |line: &str| line.len() - line.trim_start_matches([' ', '\t']).len();
         let own = self.text[..start].rfind('\n').map_or(0, |at| at + 1);
         let own = indent(&self.text[own..]);
+
         let (mut at, mut end) = (line_end, line_end);
         for (number, line) in self.text[line_end..].split_inclusive('\n').enumerate() {
             let text = line.trim();
