@@ -1,8 +1,11 @@
-//! Collects results into batches, and decides when a batch is sealed.
+//! Collects results into batches, and decides when to seal them.
 //!
-//! A row waits for at most a second. It waits less if it is news: the first failure of a monitor,
-//! or the answer to a confirmation check. A full batch is sealed at once. An empty one is sealed
-//! every ten seconds to report `complete_through`. A batch holds either dated or undated rows.
+//! A row is buffered for at most one second, or less if it is urgent: a monitor's first failure, or
+//! the result of a confirmation check. A full batch is sealed immediately. When idle, an empty
+//! batch is sealed every ten seconds to advance `complete_through`.
+//!
+//! Rows recorded before the clock was synchronised are *undated*, and never share a batch with
+//! dated rows.
 
 use crate::limits::{
     BATCH_MISSED, SEAL_EMPTY_EVERY_MS, SEAL_EVERY_MS, SEAL_NEWS_MS, SEAL_NEWS_SPACING_MS,
@@ -13,31 +16,31 @@ use hyperverge_protocol::limits::{BATCH_BYTES, BATCH_ROWS};
 use hyperverge_protocol::wire::ResultRow;
 use std::collections::VecDeque;
 
-/// The most bytes that one missed range takes in a message.
+/// Maximum encoded size of one range of missed slots.
 const MISSED_BYTES: usize = 64;
-/// The most bytes that a message has in front of a row.
+/// Maximum framing overhead per row.
 const ROW_HEAD_BYTES: usize = 8;
 
-/// The contents of one batch, before it has a number.
+/// The contents of a batch that has not been assigned a sequence number yet.
 #[derive(Debug, Default, Clone, PartialEq)]
 pub struct Draft {
     pub rows: Vec<ResultRow>,
     /// Encoded size of the rows.
     pub rows_bytes: usize,
     pub missed: Vec<Missed>,
-    /// Only the last of several drafts that are closed together has it, because it covers all of
-    /// them.
+    /// The time up to which all results have been reported. When several drafts are taken together,
+    /// this is only set on the last, because it covers them all.
     pub complete_through_ms: Option<i64>,
     pub undated: bool,
 }
 
 impl Draft {
-    /// Whether there is nothing in it.
+    /// Returns `true` if the draft has nothing to report.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty() && self.missed.is_empty() && self.complete_through_ms.is_none()
     }
 
-    /// The most bytes that it takes in a message.
+    /// Returns an upper bound on the encoded size, in bytes.
     pub fn bytes(&self) -> usize {
         self.rows_bytes + self.missed.len() * MISSED_BYTES
     }
@@ -49,7 +52,7 @@ impl Draft {
     }
 }
 
-/// Collects rows and missed slots into drafts.
+/// Collects result rows and missed slots into draft batches.
 #[derive(Debug)]
 pub struct Batcher {
     rows: Vec<ResultRow>,
@@ -57,17 +60,17 @@ pub struct Batcher {
     undated: bool,
     missed: MissedRanges,
     closed: VecDeque<Draft>,
-    /// When the oldest waiting row or range arrived.
+    /// When the oldest pending row or missed range was added.
     waiting_since_ms: Option<i64>,
-    /// When the oldest waiting news arrived.
+    /// When the oldest pending urgent row was added.
     news_since_ms: Option<i64>,
     sealed_at_ms: i64,
-    /// The last batch could not be sealed, so the next attempt waits until then.
+    /// The earliest time to retry after sealing failed.
     not_before_ms: i64,
 }
 
 impl Batcher {
-    /// An empty batcher. The first empty batch is due ten seconds from now.
+    /// Creates an empty batcher. The first empty batch is due ten seconds after `boot_ms`.
     pub fn new(boot_ms: i64) -> Self {
         Self {
             rows: Vec::new(),
@@ -82,31 +85,32 @@ impl Batcher {
         }
     }
 
-    /// Takes the row of a finished slot. `encoded_len` is its size in a message.
+    /// Adds the result of a completed check. `encoded_len` is the row's size on the wire.
     pub fn handle_row(&mut self, row: ResultRow, encoded_len: usize, undated: bool, boot_ms: i64) {
         let bytes = encoded_len + ROW_HEAD_BYTES;
         let full = self.rows.len() >= BATCH_ROWS || self.bytes + bytes > BATCH_BYTES;
         if full || (undated != self.undated && !self.rows.is_empty()) {
             self.close_rows();
         }
+
         self.undated = undated;
         self.bytes += bytes;
         self.rows.push(row);
         self.waiting_since_ms.get_or_insert(boot_ms);
     }
 
-    /// Marks the newest row as urgent, so that its batch is sealed sooner.
+    /// Marks the latest row as urgent, so that its batch is sealed sooner.
     pub fn handle_news(&mut self, boot_ms: i64) {
         self.news_since_ms.get_or_insert(boot_ms);
     }
 
-    /// Takes slots that will never have a row.
+    /// Records slots for which no check was run.
     pub fn handle_missed(&mut self, missed: Missed, boot_ms: i64) {
         self.missed.add(missed);
         self.waiting_since_ms.get_or_insert(boot_ms);
     }
 
-    /// Takes back the result of [`Self::take`], because it could not be sealed.
+    /// Requeues drafts returned by [`Self::take`] that could not be sealed.
     pub fn handle_put_back(&mut self, drafts: impl IntoIterator<Item = Draft>, boot_ms: i64) {
         for draft in drafts {
             draft.missed.into_iter().for_each(|missed| self.handle_missed(missed, boot_ms));
@@ -118,7 +122,7 @@ impl Batcher {
         self.not_before_ms = boot_ms.saturating_add(SEAL_RETRY_MS);
     }
 
-    /// When [`Self::take`] is due, on the boot clock.
+    /// Returns the boot clock time at which [`Self::take`] should next be called.
     pub fn next_seal_ms(&self) -> i64 {
         self.due_ms().max(self.not_before_ms)
     }
@@ -127,6 +131,7 @@ impl Batcher {
         if !self.closed.is_empty() {
             return i64::MIN;
         }
+
         let empty = self.sealed_at_ms + SEAL_EMPTY_EVERY_MS;
         let rows = self.waiting_since_ms.map(|since| since + SEAL_EVERY_MS);
         let spaced = self.sealed_at_ms + SEAL_NEWS_SPACING_MS;
@@ -134,24 +139,25 @@ impl Batcher {
         [rows, news].into_iter().flatten().fold(empty, i64::min)
     }
 
-    /// Waiting rows, also those in closed drafts.
+    /// Returns the number of buffered rows, including those in ready drafts.
     pub fn waiting_rows(&self) -> usize {
         self.rows.len() + self.closed.iter().map(|draft| draft.rows.len()).sum::<usize>()
     }
 
-    /// Whether nothing waits to be sealed.
+    /// Returns `true` if there is nothing to seal.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty() && self.closed.is_empty() && self.missed.is_empty()
     }
 
-    /// How many missed slots were dropped since the last call.
+    /// Returns the number of missed slots that were dropped unreported since the last call.
     pub fn take_forgotten(&mut self) -> u64 {
         self.missed.take_forgotten()
     }
 
-    /// Returns everything that waits. The caller must determine `complete_through_ms` after it
-    /// handed in the last row. It is `None` while the agent is undated, and then no empty batch is
-    /// made.
+    /// Removes and returns all pending data as drafts.
+    ///
+    /// The caller must compute `complete_through_ms` after adding the last row. Pass `None` while
+    /// the clock is unsynchronised, in which case no empty batch is produced.
     pub fn take(&mut self, complete_through_ms: Option<i64>, boot_ms: i64) -> VecDeque<Draft> {
         self.close_rows();
         while !self.missed.is_empty() {
@@ -161,12 +167,14 @@ impl Batcher {
                 None => self.closed.push_back(Draft { missed, ..Draft::default() }),
             }
         }
+
         if complete_through_ms.is_some() && self.closed.back().is_none_or(|last| last.undated) {
             self.closed.push_back(Draft::default());
         }
         if let Some(last) = self.closed.back_mut() {
             last.complete_through_ms = complete_through_ms;
         }
+
         self.waiting_since_ms = None;
         self.news_since_ms = None;
         self.sealed_at_ms = boot_ms;
@@ -216,6 +224,7 @@ mod tests {
         batcher.handle_row(row(1), 10, false, 2_000);
         batcher.handle_news(2_000);
         assert_eq!(batcher.next_seal_ms(), 2_000 + SEAL_NEWS_MS);
+
         batcher.take(None, 2_100);
         batcher.handle_row(row(2), 10, false, 2_150);
         assert_eq!(batcher.next_seal_ms(), 2_150 + SEAL_EVERY_MS, "that was news, this is not");
@@ -235,6 +244,7 @@ mod tests {
         let missed = Missed::one(Uuid::nil(), 1, 9, MissedReason::Suspend);
         batcher.handle_missed(missed, 0);
         assert_eq!(batcher.next_seal_ms(), i64::MIN, "there is a full batch");
+
         let drafts = batcher.take(Some(1), 5_000);
         batcher.handle_put_back(drafts, 5_000);
         assert_eq!(batcher.next_seal_ms(), 5_000 + SEAL_RETRY_MS);
@@ -256,7 +266,8 @@ mod tests {
     }
 
     proptest! {
-        /// Everything comes out once, in order, and no draft is too large.
+        /// Every row and missed slot is emitted once and in order, and no draft exceeds the size
+        /// limits.
         #[test]
         fn nothing_is_lost_and_nothing_too_large(
             sizes in prop::collection::vec(1usize..4_000, 0..6_000),
@@ -270,6 +281,7 @@ mod tests {
                 let missed = Missed::one(Uuid::nil(), 1, gap * 2, MissedReason::Overload);
                 batcher.handle_missed(missed, 0);
             }
+
             let drafts = batcher.take(Some(1), 0);
             let slots: Vec<i64> =
                 drafts.iter().flat_map(|d| &d.rows).map(|row| row.slot).collect();
@@ -277,6 +289,7 @@ mod tests {
             let missed: Vec<i64> =
                 drafts.iter().flat_map(|d| &d.missed).map(|m| m.first / 2).collect();
             prop_assert_eq!(missed, (0..gaps).collect::<Vec<_>>());
+
             for draft in &drafts {
                 let bytes: usize = draft.rows.iter().map(|r| sizes[r.slot as usize] + 8).sum();
                 prop_assert_eq!(bytes, draft.rows_bytes);

@@ -1,13 +1,13 @@
-//! Control-plane time: the boot clock plus an offset.
+//! Estimates the control plane's time as an offset from the boot clock.
 //!
-//! Each answered heartbeat is a sample. The control plane read its clock at some time between
-//! request and answer. The offset is calculated for the middle, so its error is at most half the
-//! round trip. The error grows with age, because clocks drift. The sample with the smallest error
-//! is used. If two samples contradict each other, the control plane's clock was set, and the newer
-//! one is used.
+//! Each heartbeat round trip provides a sample. The control plane is assumed to have read its clock
+//! halfway through the round trip, so the error is at most half the round-trip time. The error then
+//! grows with the sample's age because of clock drift, and the sample with the smallest error is
+//! used. If two samples are inconsistent, the control plane's clock must have been stepped, so the
+//! newer sample wins.
 //!
-//! The offset is valid until the host restarts, also for later processes. So it is stored with the
-//! kernel's boot id.
+//! The offset stays valid across process restarts until the host reboots, so it is persisted along
+//! with the kernel's boot ID.
 
 use crate::limits::{CLOCK_DRIFT_PPM, CLOCK_ROUNDING_US, CLOCK_SAMPLE_AGE_US, CLOCK_SAMPLES};
 use serde::{Deserialize, Serialize};
@@ -27,16 +27,16 @@ impl Sample {
     }
 }
 
-/// An offset as it is stored on disk.
+/// A clock offset, as persisted on disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedOffset {
-    /// The kernel's boot id. The offset is invalid after a restart of the host.
+    /// The kernel's boot ID, used to discard the offset after a reboot.
     pub boot_id: [u8; 16],
-    /// Control-plane time minus boot clock, microseconds.
+    /// Control plane time minus boot clock time, in microseconds.
     pub offset_us: i64,
-    /// The largest possible error, microseconds.
+    /// Maximum error of the offset, in microseconds.
     pub error_us: i64,
-    /// Boot clock at the measurement, microseconds.
+    /// Boot clock time of the measurement, in microseconds.
     pub taken_us: i64,
 }
 
@@ -48,7 +48,7 @@ pub struct ControlClock {
 }
 
 impl ControlClock {
-    /// A clock that continues with the offset of an earlier process.
+    /// Restores the offset saved by a previous process, unless the host has rebooted since.
     pub fn resume(saved: Option<&SavedOffset>, boot_id: &[u8; 16]) -> Self {
         let mut clock = Self::default();
         if let Some(saved) = saved.filter(|saved| saved.boot_id == *boot_id) {
@@ -62,18 +62,20 @@ impl ControlClock {
         clock
     }
 
-    /// Takes an answered request: when it was sent and answered on the boot clock (microseconds),
-    /// and the control plane's time in the answer (milliseconds).
+    /// Records a round trip. `sent_us` and `received_us` are boot clock times, and `control_ms` is
+    /// the time reported in the control plane's response.
     pub fn handle_sample(&mut self, sent_us: i64, received_us: i64, control_ms: i64) {
         if received_us < sent_us {
             return;
         }
+
         let middle = sent_us + (received_us - sent_us) / 2;
         let sample = Sample {
             taken_us: received_us,
             offset_us: control_ms.saturating_mul(1_000).saturating_sub(middle),
             error_us: (received_us - sent_us) / 2 + CLOCK_ROUNDING_US,
         };
+
         let contradicts = |old: &Sample| {
             sample.offset_us.abs_diff(old.offset_us)
                 > (sample.error_us.saturating_add(old.error_at(received_us))).unsigned_abs()
@@ -81,6 +83,7 @@ impl ControlClock {
         if self.samples.iter().any(contradicts) {
             self.samples.clear();
         }
+
         self.samples.push_back(sample);
         let oldest = received_us - CLOCK_SAMPLE_AGE_US;
         while self.samples.len() > CLOCK_SAMPLES
@@ -95,22 +98,25 @@ impl ControlClock {
         self.samples.iter().min_by_key(|sample| sample.error_at(boot_us))
     }
 
-    /// Whether control-plane time is known since the host started.
+    /// Returns `true` if the clock has been synchronised with the control plane since the host
+    /// booted.
     pub fn is_dated(&self) -> bool {
         self.offset_us.is_some()
     }
 
-    /// Control-plane time minus boot clock, microseconds; `None` while undated.
+    /// Returns control plane time minus boot clock time, or `None` if the clock is not
+    /// synchronised.
     pub fn offset_us(&self) -> Option<i64> {
         self.offset_us
     }
 
-    /// Control-plane time, microseconds; `None` while undated.
+    /// Converts a boot clock time to control plane time. Returns `None` if the clock is not
+    /// synchronised.
     pub fn control_us(&self, boot_us: i64) -> Option<i64> {
         self.offset_us.map(|offset| boot_us.saturating_add(offset))
     }
 
-    /// The offset to store on disk. `None` while undated.
+    /// Returns the offset to persist, or `None` if the clock is not synchronised.
     pub fn saved(&self, boot_id: [u8; 16], boot_us: i64) -> Option<SavedOffset> {
         let best = self.best(boot_us)?;
         Some(SavedOffset {
@@ -160,8 +166,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever the delays, the error stays within half the best round trip,
-        /// rounding and drift allowed for.
+        /// The error never exceeds half the shortest round trip, plus rounding and drift.
         #[test]
         fn the_error_is_bounded(
             trips in prop::collection::vec((1i64..2_000_000, 0.0f64..1.0), 1..40),

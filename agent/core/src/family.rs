@@ -1,18 +1,21 @@
 //! Chooses between IPv6 and IPv4 (RFC 6724, section 6).
 //!
-//! A host may have a route for IPv6 but no access to the internet, such as a container with only a
-//! private IPv6 address. Then a healthy IPv6 address of a target is unreachable.
+//! A host can have an IPv6 route without IPv6 internet access, for example a container with only a
+//! private IPv6 address. Always preferring IPv6 would make healthy targets look unreachable from
+//! such a host.
 
 use std::net::{IpAddr, Ipv6Addr};
 
-/// A destination, and the address that this host would send from. `None` if there is no route.
+/// A destination and the source address that this host would use for it. `source` is `None` if
+/// there is no route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Way {
     pub to: IpAddr,
     pub from: Option<IpAddr>,
 }
 
-/// The default policy table (section 2.1): prefix, its length, precedence, label.
+/// The default policy table (RFC 6724, section 2.1), as
+/// `(prefix, prefix length, precedence, label)`.
 const POLICIES: [(Ipv6Addr, u32, u8, u8); 9] = [
     (Ipv6Addr::LOCALHOST, 128, 50, 0),
     (Ipv6Addr::new(0, 0, 0, 0, 0, 0xffff, 0, 0), 96, 35, 4),
@@ -25,7 +28,7 @@ const POLICIES: [(Ipv6Addr, u32, u8, u8); 9] = [
     (Ipv6Addr::UNSPECIFIED, 0, 40, 1),
 ];
 
-/// The form of the address in that table.
+/// Converts an address to the IPv6 form used in the policy table.
 fn mapped(address: IpAddr) -> Ipv6Addr {
     match address {
         IpAddr::V4(address) => address.to_ipv6_mapped(),
@@ -41,7 +44,7 @@ fn policy(address: IpAddr) -> (u8, u8) {
     POLICIES.iter().find(holds).map_or((40, 1), |policy| (policy.2, policy.3))
 }
 
-/// Whether an address is valid only on this link (section 3.1).
+/// Returns `true` if the address has link-local scope (RFC 6724, section 3.1).
 fn is_of_link(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(address) => address.is_loopback() || address.is_link_local(),
@@ -49,9 +52,9 @@ fn is_of_link(address: IpAddr) -> bool {
     }
 }
 
-/// Whether to try the IPv4 address `v4` of a name before its IPv6 address `v6`.
+/// Returns `true` if a host's IPv4 address should be tried before its IPv6 address.
 pub fn ipv4_first(v6: Way, v4: Way) -> bool {
-    // The rules 1, 2, 5 and 6. The greater rank is better.
+    // Apply rules 1, 2, 5 and 6 of RFC 6724, section 6. The higher rank wins.
     let rank = |way: Way| {
         let (precedence, label) = policy(way.to);
         let from = way.from;
@@ -78,12 +81,12 @@ mod tests {
         let public = way("93.184.215.14", "192.168.1.7");
         for (v6, v4, ipv4) in [
             (way("2606:2800::1", "2a02:8070::7"), public, false),
-            // Containers and home networks: a private IPv6 address alone.
+            // Containers and home networks often have only a private IPv6 address.
             (way("2606:2800::1", "fd00::7"), public, true),
             (way("2606:2800::1", "none"), public, true),
             (way("2606:2800::1", "fe80::7"), public, true),
             (way("2606:2800::1", "2a02:8070::7"), way("93.184.215.14", "none"), false),
-            // Both within the private network.
+            // Both destinations are on the private network.
             (way("fd00::1", "fd00::7"), way("10.0.0.1", "10.0.0.7"), true),
             (way("::1", "::1"), way("127.0.0.1", "127.0.0.1"), false),
             // Teredo and 6to4 are the last resort.

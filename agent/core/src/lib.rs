@@ -1,21 +1,24 @@
-//! The decisions of the agent. This crate has no I/O, no clock and no randomness.
+//! The agent's core logic, free of I/O, clocks and randomness.
 //!
-//! Its modules are event machines. They take times and inputs as parameters and return what to do.
-//! The crate `agent/` does it. A check passes through them in this order:
+//! The modules are sans-I/O state machines: they take inputs and the current time as arguments, and
+//! return effects for the `agent/` crate to perform. A check passes through them in this order
+//! (step numbers refer to `ARCHITECTURE.md`):
 //!
-//! | step | module | decides |
+//! | Step | Module | Responsibility |
 //! |---|---|---|
-//! | 2 assignment | [`clock`] | what control-plane time it is |
-//! | 3 check | [`schedule`] | when each slot starts, and which slots are missed |
-//! | 3 check | [`family`] | whether IPv6 or IPv4 is tried first |
-//! | 3 check | [`judge`], [`secrets`] | whether an answer is a success, and what results may show |
-//! | 3 check | [`trace`] | where a route ends, and which hops it may show |
-//! | 4 result | [`batch`], [`missed`] | what goes into a batch, and when it is sealed |
-//! | 4 result | [`spool`] | the number and lane of a batch, and what a full spool drops |
-//! | 4 result | [`session`] | what is sent next, and what an answer means |
+//! | 2 assignment | [`clock`] | Estimates the control plane's time |
+//! | 3 check | [`schedule`] | Decides when each slot starts, and which slots are missed |
+//! | 3 check | [`family`] | Chooses whether to try IPv6 or IPv4 first |
+//! | 3 check | [`evaluator`], [`secrets`] | Evaluates responses, and redacts results |
+//! | 3 check | [`trace`] | Decides where a traceroute ends, and which hops to report |
+//! | 4 result | [`batch`], [`missed`] | Collects results into batches, and decides when to seal them |
+//! | 4 result | [`spool`] | Assigns sequence numbers and lanes, and evicts data when full |
+//! | 4 result | [`session`] | Chooses what to send next, and handles acknowledgements |
 //!
-//! Times are `i64` milliseconds. `control_ms` is control-plane time. `boot_ms` is the host's boot
-//! clock, which also runs while the host sleeps, and is never set.
+//! Start reading at [`schedule`].
+//!
+//! Times are `i64` milliseconds. `control_ms` is control plane time. `boot_ms` is the host's boot
+//! clock, which keeps running during suspend and is never adjusted.
 
 pub mod batch;
 pub mod clock;
@@ -35,20 +38,21 @@ pub mod trace;
 
 use hyperverge_protocol::wire;
 
-/// Batches reach the control plane in two lanes, each with its own numbers.
+/// One of the two queues that carry batches to the control plane. Each lane has its own sequence
+/// numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lane {
-    /// New results. They decide about incidents.
+    /// Fresh results, which drive incidents.
     Live,
-    /// Results that waited while there was no session. They only complete the history.
+    /// Results buffered while the agent was disconnected, which are only used to backfill history.
     Backlog,
 }
 
 impl Lane {
-    /// Both lanes. The first one is sent first.
+    /// Both lanes, in order of sending priority.
     pub const ALL: [Self; 2] = [Self::Live, Self::Backlog];
 
-    /// The word in logs and metrics.
+    /// Returns the lane's name for logs and metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Live => "live",
@@ -56,7 +60,7 @@ impl Lane {
         }
     }
 
-    /// The lane's number in messages and on disk.
+    /// Converts the lane to its wire and on-disk representation.
     pub fn to_wire(self) -> wire::Lane {
         match self {
             Self::Live => wire::Lane::Live,
@@ -64,7 +68,7 @@ impl Lane {
         }
     }
 
-    /// Reads a lane's number. Returns `None` if there is no such lane.
+    /// Converts from the wire representation. Returns `None` for an unknown lane.
     pub fn from_wire(lane: i32) -> Option<Self> {
         match wire::Lane::try_from(lane) {
             Ok(wire::Lane::Live) => Some(Self::Live),

@@ -1,122 +1,129 @@
-//! Limits of the agent's decisions.
+//! Limits and timeouts for the agent's core logic.
 
-/// A slot that starts later than this after its due time is late. Late slots start at a fixed pace.
+/// A slot that is overdue by more than this is *late*. Late slots are started at a limited rate.
 pub const LATE_MS: i64 = 1_000;
-/// Late slots that may start in a second, to avoid a burst of checks after the host wakes up.
+/// Rate limit for starting late slots, which avoids a burst of checks when the host resumes from
+/// suspend.
 pub const LATE_PER_SECOND: i64 = 50;
-/// All late slots of monitors with long intervals start within this time, if necessary at a faster
-/// pace, so that a daily check is not skipped. An interval is long if the next slot is more than
-/// [`PATIENT_MS`] away. The time is shorter than [`HOLD_MS`], so none of them is missed before.
+/// Deadline for starting all late slots of infrequent monitors (see [`LONG_INTERVAL_MS`]).
+///
+/// The rate limit is raised if necessary, so that a daily check is not skipped. This is shorter
+/// than [`MAX_SLOT_WAIT_MS`], so that the slots don't expire first.
 pub const LATE_WITHIN_MS: i64 = 15_000;
-/// See [`LATE_WITHIN_MS`].
+/// A monitor counts as infrequent if its next slot is more than this far away. See
+/// [`CATCH_UP_WINDOW_MS`].
 pub const PATIENT_MS: i64 = 60_000;
-/// A due slot may wait this long; then it is missed. An agent's report is complete only up to its
-/// oldest waiting slot, so one that waits delays the data of all monitors. Together with the
-/// longest timeout this is less than the 90 s after which a region has no data.
+/// Maximum time that a due slot can wait before it is reported as missed.
+///
+/// `complete_through` can't advance past the oldest waiting slot, so one slot delays every
+/// monitor's data. This limit plus the longest check timeout is below the 90 s after which a region
+/// is considered to have no data.
 pub const HOLD_MS: i64 = 20_000;
-/// If control-plane time advances by more than this between two calls, the host slept or a clock
-/// was set.
+/// If time advances by more than this between two scheduler calls, the host was suspended or a
+/// clock was stepped.
 pub const JUMP_MS: i64 = 3_000;
 
 /// A monitor is slow if its last check took longer than this.
 pub const SLOW_MS: i64 = 1_000;
-/// The share of all places that checks of slow monitors may use, in eighths.
+/// Fraction of the concurrency limit that slow monitors may use, in eighths.
 pub const SLOW_EIGHTHS: usize = 6;
-/// How many checks may start in one turn: at first, at least and at most.
+/// Initial number of checks that may start per scheduler tick. The limit then adapts to load.
 pub const STARTS_PER_TURN: usize = 32;
-/// See [`STARTS_PER_TURN`]. A lower number would starve an agent on a busy host.
+/// Lower bound for the number of checks started per tick. A lower value would starve the agent on a
+/// busy host.
 pub const STARTS_PER_TURN_LEAST: usize = 4;
-/// See [`STARTS_PER_TURN`].
+/// Upper bound for the number of checks started per tick.
 pub const STARTS_PER_TURN_MOST: usize = 256;
-/// If started checks wait longer than this until they run, fewer checks start in each turn. A busy
-/// agent settles at about this time.
+/// Target delay between spawning checks and their first poll. When it is exceeded, fewer checks
+/// start per tick, so a busy agent converges on this value.
 pub const TURN_US: i64 = 5_000;
 
-/// Checks of one monitor that may run at once: one of a slot and one confirmation check, or two
-/// confirmation checks. The second starts only if the first seems to hang.
+/// Maximum concurrent checks per monitor: a scheduled check and a confirmation check, or two
+/// confirmation checks. The second only starts if the first appears to hang.
 pub const MONITOR_IN_FLIGHT: usize = 2;
-/// Bursts (rounds of confirmation checks) that are not finished. Further orders are refused.
+/// Maximum number of unfinished confirmation rounds. Further orders are rejected.
 pub const ACTIVE_BURSTS: usize = 256;
-/// Orders of bursts to remember, so that none runs twice.
+/// Maximum number of confirmation order IDs retained for deduplication.
 pub const REMEMBERED_BURSTS: usize = 16_384;
-/// How far the times of an order may be ahead of this agent's clock.
+/// How far a confirmation order's timestamps may be ahead of the agent's clock.
 pub const BURST_SKEW_MS: i64 = 5_000;
 
-/// Clock samples to remember.
+/// Maximum number of clock samples to retain.
 pub const CLOCK_SAMPLES: usize = 64;
-/// The age at which a clock sample is dropped if there is a newer one.
+/// Clock samples older than this are discarded when a new sample arrives.
 pub const CLOCK_SAMPLE_AGE_US: i64 = 10 * 60 * 1_000_000;
-/// The fastest drift between two hosts' clocks, in parts per million.
+/// Assumed maximum drift between two hosts' clocks, in parts per million.
 pub const CLOCK_DRIFT_PPM: i64 = 100;
-/// The error of one sample from time stamps in whole milliseconds, on both sides.
+/// Error added to each clock sample because both sides round timestamps to milliseconds.
 pub const CLOCK_ROUNDING_US: i64 = 2_000;
 
-/// The longest time that a result waits until its batch is sealed.
+/// Maximum time that a result is buffered before its batch is sealed.
 pub const SEAL_EVERY_MS: i64 = 1_000;
-/// The same for urgent results ([`crate::batch::Batcher::handle_news`]). Results
-/// that arrive in this time join their batch.
+/// Maximum time that an urgent result is buffered (see [`crate::batch::Batcher::mark_urgent`]).
+/// Results that arrive in the meantime join the same batch.
 pub const SEAL_NEWS_MS: i64 = 100;
-/// The shortest time between two such batches. A large outage has news all the time, and the live
-/// lane holds only [`LIVE_WAITING`] batches.
+/// Minimum interval between urgent batches. A large outage produces urgent results continuously,
+/// and the live lane only holds [`MAX_LIVE_BATCHES`] batches.
 pub const SEAL_NEWS_SPACING_MS: i64 = 500;
-/// When sealing is tried again after the spool could not take a batch.
+/// Delay before retrying when the spool could not accept a batch.
 pub const SEAL_RETRY_MS: i64 = 100;
-/// An empty batch is sealed after this time, to report `complete_through`.
+/// Interval at which an idle agent sends an empty batch to advance `complete_through`.
 pub const SEAL_EMPTY_EVERY_MS: i64 = 10_000;
-/// Missed ranges in one batch.
+/// Maximum number of missed slot ranges per batch.
 pub const BATCH_MISSED: usize = 5_000;
-/// Missed ranges that wait for a batch. Beyond that the oldest are dropped and counted.
+/// Maximum number of buffered missed slot ranges. Beyond this, the oldest are dropped and counted.
 pub const MISSED_RANGES: usize = 100_000;
 
-/// Unacknowledged batches in the live lane. Further batches go to the backlog.
+/// Maximum number of unacknowledged batches in the live lane. Further batches go to the backlog.
 pub const LIVE_WAITING: usize = 8;
-/// Batches of the live lane that are sent without waiting for acknowledgements.
+/// Maximum number of live batches in flight.
 pub const LIVE_WINDOW: usize = 8;
-/// The same for the backlog, even if the control plane allows more.
+/// Maximum number of backlog batches in flight, even if the control plane allows more.
 pub const BACKLOG_WINDOW: usize = 32;
-/// Numbers that are filled with empty batches if their own batches were lost on disk.
+/// Maximum number of empty filler batches used to replace batches that were lost from disk.
 pub const FILL_NUMBERS: u64 = 10_000;
-/// The share of the spool that plain successes may use, in eighths. The rest is for failures and
-/// gap records.
+/// Fraction of the spool that routine successes may use, in eighths. The rest is reserved for
+/// failures and gap records.
 pub const SPOOL_PLAIN_EIGHTHS: u64 = 7;
-/// The size at which a segment file is closed.
+/// Size at which a spool segment file is rotated.
 pub const SEGMENT_BYTES: u64 = 4 * 1024 * 1024;
 
-/// The time between heartbeats, unless the control plane asks for another one.
+/// Heartbeat interval used unless the control plane specifies one.
 pub const HEARTBEAT_MS: i64 = 10_000;
-/// The shortest and longest interval for heartbeats that the agent accepts.
+/// Minimum and maximum heartbeat interval that the agent accepts.
 pub const HEARTBEAT_RANGE_MS: (i64, i64) = (500, 60_000);
-/// Heartbeats without an answer after which the connection is closed.
+/// Number of unanswered heartbeats after which the connection is closed.
 pub const HEARTBEATS_UNANSWERED: usize = 3;
-/// How long the agent waits for the answer to its Hello.
+/// How long the agent waits for a response to its `Hello`.
 pub const WELCOME_WITHIN_MS: i64 = 10_000;
-/// How long a lane pauses after a batch was refused for good.
+/// How long a lane pauses after a batch is permanently rejected.
 pub const REFUSED_PAUSE_MS: i64 = 60_000;
-/// The shortest and longest pause of a lane if the control plane is busy.
+/// Minimum and maximum time that a lane pauses when the control plane is busy.
 pub const BUSY_PAUSE_MS: (i64, i64) = (50, 60_000);
-/// How long a lane pauses after it sent an unexpected number.
+/// How long a lane pauses after sending a batch with an unexpected sequence number.
 pub const WRONG_NUMBER_PAUSE_MS: i64 = 200;
 
-/// A connection has stalled if no packet arrives for this long after a frame was sent.
+/// A connection is considered stalled if no packet arrives for this long after a frame is sent.
 pub const SILENT_MS: i64 = 5_000;
-/// It has also stalled if batches wait for this long, and none is acknowledged.
+/// A connection is considered stalled if batches are in flight for this long without any
+/// acknowledgement.
 pub const UNACKNOWLEDGED_MS: i64 = 15_000;
-/// The time between attempts at two addresses.
+/// Delay between connection attempts to successive addresses.
 pub const ATTEMPTS_APART_MS: i64 = 500;
-/// How long QUIC is tried alone. Then WebSocket is tried too.
+/// How long to try only QUIC before also trying WebSocket.
 pub const FALL_BACK_AFTER_MS: i64 = 3_000;
-/// After a session of this length, the waits between connections start again with the shortest.
+/// A session that lasts this long resets the reconnect backoff.
 pub const SESSION_STABLE_MS: i64 = 30_000;
 /// How often a stalled session looks for another route.
 pub const SEARCH_EVERY_MS: i64 = 5_000;
-/// How often a working session tries better routes.
+/// How often a healthy session tries to move to a preferred route.
 pub const RETURN_EVERY_MS: i64 = 15_000;
-/// How long a route is avoided after it fell silent: at first, and at most.
+/// Initial and maximum time for which a route is avoided after it stops responding.
 pub const AVOID_MS: (i64, i64) = (15_000, 3_600_000);
-/// How long a route is avoided at first after its batches were not acknowledged.
+/// Initial time for which a route is avoided after its batches go unacknowledged.
 pub const AVOID_UNACKNOWLEDGED_MS: i64 = 300_000;
-/// After a session of this length, the earlier stalls of its route are forgotten.
+/// A session that lasts this long resets its route's stall count.
 pub const ROUTE_STABLE_MS: i64 = 120_000;
 
-/// Steps for matching all headers of one answer with their patterns. One step is about 30 ns.
+/// Regex step budget for matching all headers of one response. A step takes about 30 ns.
 pub const HEADER_STEPS: usize = 1024 * 1024;

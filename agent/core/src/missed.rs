@@ -1,28 +1,28 @@
-//! Ranges of slots without a row.
+//! Tracks missed slots: scheduled checks that produced no result row.
 //!
-//! If ten thousand monitors miss an hour, that makes ten thousand ranges instead of thirty-six
-//! million slots.
+//! Consecutive slots are stored as ranges, so if 10,000 monitors miss an hour, that takes 10,000
+//! ranges instead of up to 36 million entries.
 
 use crate::limits::MISSED_RANGES;
 use hyperverge_protocol::wire;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Why a slot has no row.
+/// The reason that a slot produced no result row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::VariantArray)]
 pub enum MissedReason {
     /// The agent was overloaded, or the monitor's last check was still running.
     Overload,
-    /// The host slept, or the clock was set.
+    /// The host was suspended, or the clock was stepped.
     Suspend,
     /// The agent was not running, or had no valid assignments.
     Stopped,
-    /// The check was a plain success, and was dropped because the spool was full.
+    /// The check was a routine success, and its result was dropped because the spool was full.
     SpoolFull,
 }
 
 impl MissedReason {
-    /// The word in logs and metrics.
+    /// Returns the reason's name for logs and metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Overload => "overload",
@@ -32,7 +32,7 @@ impl MissedReason {
         }
     }
 
-    /// The reason's number in messages.
+    /// Converts the reason to its wire representation.
     pub fn to_wire(self) -> wire::MissedReason {
         match self {
             Self::Overload => wire::MissedReason::Overload,
@@ -43,7 +43,7 @@ impl MissedReason {
     }
 }
 
-/// Slots `first..=last` of a monitor's revision.
+/// A range of missed slots, `first..=last`, for one monitor revision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Missed {
     pub monitor: Uuid,
@@ -58,27 +58,27 @@ impl Missed {
         Self { monitor, revision, first: slot, last: slot, reason }
     }
 
-    /// The number of slots.
+    /// Returns the number of slots in the range.
     pub fn slots(&self) -> u64 {
         self.last.abs_diff(self.first).saturating_add(1)
     }
 }
 
-/// What the slots of a range share.
+/// Monitor ID, revision and reason. Only ranges with the same key can be merged.
 type Kind = (Uuid, u64, MissedReason);
 
-/// Missed slots that wait for a batch, oldest first. Neighbours are joined.
+/// A queue of missed slots waiting to be batched, oldest first. Adjacent ranges are merged.
 #[derive(Debug, Default)]
 pub struct MissedRanges {
     by_age: BTreeMap<u64, Missed>,
-    /// The newest waiting range of each kind, which the next slots can extend.
+    /// The ID of the latest range for each key, which subsequent slots may extend.
     newest: BTreeMap<Kind, u64>,
     next: u64,
     forgotten: u64,
 }
 
 impl MissedRanges {
-    /// Adds a range, or extends the newest one of its kind.
+    /// Adds a range, merging it into the latest range with the same key if they are adjacent.
     pub fn add(&mut self, missed: Missed) {
         let kind = kind(&missed);
         let newest = self.newest.get(&kind).and_then(|age| self.by_age.get_mut(age));
@@ -105,7 +105,7 @@ impl MissedRanges {
         Some(oldest)
     }
 
-    /// Removes up to `most` ranges, the oldest first.
+    /// Removes and returns up to `limit` ranges, oldest first.
     pub fn take(&mut self, most: usize) -> Vec<Missed> {
         std::iter::from_fn(|| self.pop()).take(most).collect()
     }
@@ -118,7 +118,7 @@ impl MissedRanges {
         self.by_age.is_empty()
     }
 
-    /// How many slots were dropped since the last call.
+    /// Returns the number of slots dropped because of overflow since the last call.
     pub fn take_forgotten(&mut self) -> u64 {
         std::mem::take(&mut self.forgotten)
     }

@@ -1,15 +1,16 @@
-//! Limits how often this host checks one target.
+//! Per-target rate limiting for checks.
 
 use std::collections::BTreeMap;
 
 const MINUTE_US: i64 = 60_000_000;
 
-/// Allows each target a number of checks in a minute, also all at once.
+/// Limits the number of checks per minute for each target. The whole allowance may be used in one
+/// burst.
 #[derive(Debug)]
 pub struct TargetRate {
-    /// What one check uses of the minute.
+    /// The time needed to replenish the allowance for one check.
     cost_us: i64,
-    /// When each target has its whole allowance again.
+    /// When each target's allowance will be fully replenished.
     full_at_us: BTreeMap<String, i64>,
     pruned_us: i64,
 }
@@ -20,7 +21,7 @@ impl TargetRate {
         Self { cost_us, full_at_us: BTreeMap::new(), pruned_us: 0 }
     }
 
-    /// Counts a check of `host`. Returns false if it exceeds the limit.
+    /// Records a check of `host`, or returns `false` if it would exceed the limit.
     pub fn admit(&mut self, host: &str, now_us: i64) -> bool {
         if now_us - self.pruned_us >= MINUTE_US {
             self.full_at_us.retain(|_, full_at| *full_at > now_us);

@@ -1,8 +1,8 @@
-//! Counts the failed connections in a row, which make the wait before the next one longer.
+//! Tracks consecutive connection failures for reconnect backoff.
 
 use crate::limits::SESSION_STABLE_MS;
 
-/// Times are those of the boot clock.
+/// Reconnect backoff state. All times are from the boot clock.
 #[derive(Debug, Default)]
 pub struct Reconnects {
     failures: u32,
@@ -14,19 +14,20 @@ impl Reconnects {
         self.established_ms = Some(now_ms);
     }
 
-    /// A batch was stored, so the session has worked, however soon it ends.
+    /// Resets the backoff, because an acknowledged batch proves that the session worked, however
+    /// briefly.
     pub fn handle_acknowledged(&mut self) {
         self.failures = 0;
     }
 
-    /// A session has ended.
+    /// Records the end of a session, and resets the backoff if the session was stable.
     pub fn handle_disconnected(&mut self, now_ms: i64) {
         if self.established_ms.take().is_some_and(|since| now_ms - since >= SESSION_STABLE_MS) {
             self.failures = 0;
         }
     }
 
-    /// Counts a wait, and returns its number for the backoff, from 0.
+    /// Returns the zero-based attempt number for computing the backoff delay, and increments it.
     pub fn next_wait(&mut self) -> u32 {
         let number = self.failures;
         self.failures = number.saturating_add(1);

@@ -1,25 +1,28 @@
-//! Turns the replies to the packets of a route trace into its answer.
+//! Builds a traceroute result from the replies to its probe packets.
 
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::wire::{Hop, TraceAnswer, TraceEnd};
 use std::net::IpAddr;
 
-/// The reply to one connection attempt with a limited time to live.
+/// The reply to one TTL-limited connection attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reply {
     pub from: IpAddr,
     pub round_trip_us: u64,
-    /// `None` if the time to live ran out there, so that the path continues.
+    /// How the route ended, or `None` if the TTL expired at an intermediate hop.
     pub end: Option<TraceEnd>,
 }
 
-/// Whether further replies cannot change the answer.
+/// Returns `true` if further replies cannot change the result.
 pub fn is_complete(replies: &[Option<Reply>]) -> bool {
     replies.iter().map_while(Option::as_ref).any(|reply| reply.end.is_some())
 }
 
-/// The answer without its id. `replies` has an entry for each time to live, from 1. Addresses that
-/// `egress` does not allow are left out, because they describe the host's own network.
+/// Builds the traceroute result, leaving its ID unset. `replies` has one entry per TTL, starting at
+/// 1.
+///
+/// Addresses that `egress` doesn't allow are hidden, because they would reveal the host's internal
+/// network.
 pub fn answer(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
     let (mut hops, mut known, mut end) = (Vec::new(), 0, TraceEnd::NoAnswer);
     let mut previous = None;
@@ -28,7 +31,8 @@ pub fn answer(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
             hops.push(Hop::default());
             continue;
         };
-        // A router can report the expired packet first, and reject the next one.
+        // Avoid listing a router twice if it reports TTL expiry for one packet and rejects the
+        // next.
         if reply.end.is_none() || previous != Some(reply.from) {
             let is_shown = egress.judge(reply.from).is_ok();
             let address = if is_shown { reply.from.to_string() } else { String::new() };

@@ -1,26 +1,29 @@
-//! Joins the checks of several addresses into one result.
+//! Merges the checks of a target's individual IP addresses into one result.
 
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::outcome::{FailedAddress, Observation, Outcome, Reason};
 use std::net::IpAddr;
 
-/// How many addresses a message names. The details have all.
+/// Maximum number of addresses listed in a message. The result's details include all of them.
 const NAMED: usize = 6;
 
-/// Some failing addresses make the check degraded, and all of them make it fail. Addresses that
-/// this host cannot check do not count. The measurements are those of the worst address, and the
-/// certificate's expiry is the earliest.
+/// Merges per-address results. The check is degraded if some addresses fail, and fails if all do.
+///
+/// Addresses that this host can't check are ignored. The result has the measurements of the worst
+/// address and the earliest certificate expiry.
 pub fn of_addresses(mut checks: Vec<(IpAddr, Observation)>) -> Observation {
     let counts = |seen: &Observation| seen.outcome <= Outcome::Fail;
     if checks.iter().any(|(_, seen)| counts(seen)) {
         checks.retain(|(_, seen)| counts(seen));
     }
+
     checks.sort_by_key(|(address, _)| *address);
     let failed = checks.iter().filter(|(_, seen)| seen.outcome == Outcome::Fail);
     let failed: Vec<FailedAddress> =
         failed.map(|(address, seen)| FailedAddress::new(*address, seen.reason)).collect();
     let all = checks.len();
     let expires_s = checks.iter().filter_map(|(_, seen)| seen.certificate_expires_s).min();
+
     let worst = checks.into_iter().map(|(_, seen)| seen).min_by_key(|seen| {
         let slowest = (seen.outcome != Outcome::Fail).then(|| seen.phases.total());
         let expires_s = seen.certificate_expires_s.unwrap_or(i64::MAX);
@@ -31,6 +34,7 @@ pub fn of_addresses(mut checks: Vec<(IpAddr, Observation)>) -> Observation {
     if failed.is_empty() || all == 1 {
         return whole;
     }
+
     let mut message = whole.take_message();
     if failed.len() < all {
         let examples = failed.iter().take(NAMED).map(|entry| entry.address.clone()).collect();

@@ -1,4 +1,5 @@
-//! The expressions of a monitor: `assert` and `measure`, and `take` and `until` of a step.
+//! Evaluates a monitor's `assert` and `measure` expressions, and a flow step's `take` and `until`
+//! expressions.
 
 use super::Judgement;
 use hyperverge_protocol::expression::{Expression, Facts, Rule, Uses};
@@ -15,14 +16,15 @@ type Named = Vec<(String, Expression)>;
 pub(super) struct Assertions {
     expressions: Vec<Expression>,
     measures: Named,
-    /// Values that this step of a flow passes on.
+    /// Expressions that extract values for later steps of a flow.
     takes: Named,
-    /// In a box, because few monitors have it.
+    /// Boxed to save space, since few monitors have an `until` condition.
     until: Option<Box<Expression>>,
 }
 
 impl Assertions {
-    /// The judge of a step has the kind `http`, and only that step.
+    /// Compiles the expressions in `spec`. A flow step is passed as an `http` spec that contains
+    /// only that step.
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
         let refused = |field: String| move |rule: Rule| FieldProblem::new(field, rule.to_string());
         let test = |field, source| Expression::parse(source, spec.kind).map_err(refused(field));
@@ -33,9 +35,10 @@ impl Assertions {
             };
             sources.iter().map(compile).collect::<Result<Named, FieldProblem>>()
         };
+
         let sources = spec.assert.iter().enumerate();
         let expressions = sources.map(|(index, source)| test(format!("assert[{index}]"), source));
-        let step = spec.flow.steps.first().filter(|_| spec.kind == Kind::Http);
+        let step = if spec.kind == Kind::Http { spec.flow.steps.first() } else { None };
         let until = step.and_then(|step| step.until.as_ref());
         Ok(Self {
             expressions: expressions.collect::<Result<_, _>>()?,
@@ -56,7 +59,7 @@ impl Assertions {
         })
     }
 
-    /// The first assertion that asks that the body lacks something.
+    /// Returns the index of the first assertion that requires something to be absent from the body.
     pub(super) fn denial(&self) -> Option<usize> {
         self.expressions.iter().position(Expression::denies_body)
     }
@@ -65,19 +68,19 @@ impl Assertions {
         self.expressions.iter().try_for_each(|expression| expression.verify(facts).map_err(failed))
     }
 
-    /// Whether the assertions that read the body are true.
+    /// Returns `true` if all assertions that read the body pass.
     pub(super) fn hold_for_body(&self, facts: &Facts<'_>) -> bool {
         self.expressions.iter().all(|it| !it.uses().body || it.verify(facts).is_ok())
     }
 
-    /// Fails while the step must be repeated.
+    /// Checks the step's `until` condition. An error means that the step must be repeated.
     pub(super) fn until(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
         let judged = self.until.as_ref().map_or(Ok(()), |until| until.verify(facts));
         facts.renew_budget();
         judged.map_err(failed)
     }
 
-    /// Each value that later steps take from the answer, or why it has none.
+    /// Evaluates the `take` expressions, returning a name and value or an error for each.
     pub(super) fn take(&self, facts: &Facts<'_>) -> Vec<Result<(String, Value), Judgement>> {
         facts.renew_budget();
         let take = |(name, expression): &(String, Expression)| {
@@ -86,7 +89,7 @@ impl Assertions {
         self.takes.iter().map(take).collect()
     }
 
-    /// A number that the answer lacks is left out.
+    /// Evaluates the `measure` expressions, skipping values that are missing from the response.
     pub(super) fn measure(&self, facts: &Facts<'_>) -> Measurements {
         facts.renew_budget();
         let numbers = self.measures.iter();

@@ -1,7 +1,7 @@
-//! `expect.body`, `body_without` and `body_regex`: expectations about an answer's body.
+//! Response body rules: `expect.body`, `body_without` and `body_regex`.
 //!
-//! Texts are searched while the body arrives, so it need not be stored. Only regular expressions
-//! and assertions need all of it. The body is converted to UTF-8 first.
+//! The body is converted to UTF-8 and searched as it streams in. It is only buffered if a regular
+//! expression or assertion needs all of it.
 
 use super::charset::Charset;
 use super::{Answer, Judgement, WantsBody};
@@ -15,19 +15,19 @@ use hyperverge_protocol::redaction::excerpt;
 use memchr::memmem::Finder;
 use sha2::{Digest, Sha256};
 
-/// Characters of an expected text in a message.
+/// Maximum number of characters of a search string to quote in a message.
 const TEXT_CHARS: usize = 80;
 
 #[derive(Debug)]
 pub(super) struct Body {
-    // A finder has hundreds of bytes, and most monitors have none.
+    // Boxed because a `Finder` takes hundreds of bytes, and most monitors don't need one.
     text: Option<Box<Finder<'static>>>,
     without: Option<Box<Finder<'static>>>,
-    /// With its source, for messages.
+    /// The compiled `body_regex`, and its source for use in messages.
     regex: Option<(Pattern, Box<str>)>,
     /// Whether an assertion needs the whole body.
     whole: bool,
-    /// Whether the control plane compares the bodies of regions.
+    /// Whether to hash the body, so that the control plane can compare it across regions.
     hashed: bool,
 }
 
@@ -74,12 +74,17 @@ impl Body {
         }
     }
 
-    /// If the body was cut, a missing text may be in the rest, and the message says so.
+    /// Checks the body rules. For a truncated body, the message notes that missing text may lie
+    /// beyond the limit.
     pub(super) fn must(&self, answer: &Answer<'_>) -> Result<(), Judgement> {
-        if let Some(text) = self.text.as_ref().filter(|_| !answer.found.text) {
+        if let Some(text) = &self.text
+            && !answer.found.text
+        {
             return Err(missing(answer, &format!("contain {}", quoted(text.needle()))));
         }
-        if let Some(text) = self.without.as_ref().filter(|_| answer.found.without) {
+        if let Some(text) = &self.without
+            && answer.found.without
+        {
             let text = quoted(text.needle());
             let message = format!("the body contains the forbidden text {text}");
             return Err(Judgement::fail(
@@ -87,6 +92,7 @@ impl Body {
                 FailureMessage::trusted(message).quoting(&text),
             ));
         }
+
         let Some((regex, source)) = &self.regex else { return Ok(()) };
         match regex.is_match(answer.body) {
             Ok(true) => Ok(()),
@@ -98,8 +104,9 @@ impl Body {
         }
     }
 
-    /// The rest of a body that was cut may have what is forbidden. `denial` is the position of an
-    /// assertion that forbids something.
+    /// Warns if the body was truncated and the unread part could contain forbidden content.
+    ///
+    /// `negative_assertion` is the index of an assertion that forbids some content.
     pub(super) fn should(
         &self,
         answer: &Answer<'_>,
@@ -137,16 +144,17 @@ fn missing(answer: &Answer<'_>, what: &str) -> Judgement {
     Judgement::fail(Reason::BodyTooLarge, FailureMessage::trusted(message).quoting(what))
 }
 
-/// The texts that were found while the body arrived.
+/// Records which search strings were found in a body.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Found {
-    /// The text of `expect.body`.
+    /// Whether the `expect.body` string was found.
     pub text: bool,
-    /// The text of `expect.body_without`.
+    /// Whether the `expect.body_without` string was found.
     pub without: bool,
 }
 
-/// Reads a body in chunks. Counts its bytes, keeps what the rules need, and searches for texts.
+/// Processes a body incrementally: counts bytes, searches for strings, and buffers as much as the
+/// rules need.
 #[derive(Debug)]
 pub struct BodyReader<'a> {
     text: Option<Search<'a>>,
@@ -156,12 +164,12 @@ pub struct BodyReader<'a> {
     kept: Vec<u8>,
     bytes: u64,
     cut: bool,
-    /// In a box, because it is large and few monitors need it.
+    /// Boxed because the hasher is large and few monitors need it.
     hash: Option<Box<Sha256>>,
 }
 
 impl<'a> BodyReader<'a> {
-    /// Only keeps a sample, for an answer that has failed already.
+    /// Creates a reader that only keeps a sample, for a response that has already failed.
     pub fn sampling() -> Self {
         Self {
             text: None,
@@ -175,24 +183,25 @@ impl<'a> BodyReader<'a> {
         }
     }
 
-    /// Keeps the whole body, whatever the rules need.
+    /// Buffers the entire body, even if the rules don't need it.
     #[must_use]
     pub fn keeping_all(self) -> Self {
         Self { keep: usize::MAX, ..self }
     }
 
-    /// Prepares for an answer with this `Content-Type`.
+    /// Selects the charset from the response's `Content-Type`.
     pub fn declared(self, content_type: Option<&str>) -> Self {
         Self { charset: Charset::declared(content_type), ..self }
     }
 
-    /// Reads `chunk`. Returns `false` once the body exceeds `limit` bytes.
+    /// Processes the next chunk. Returns `false` once the body exceeds `limit` bytes.
     pub fn take(&mut self, mut chunk: &[u8], limit: usize) -> bool {
         let room = (limit as u64).saturating_sub(self.bytes);
         if chunk.len() as u64 > room {
             chunk = &chunk[..usize::try_from(room).unwrap_or(usize::MAX)];
             self.cut = true;
         }
+
         self.bytes += chunk.len() as u64;
         if let Some(hash) = &mut self.hash {
             hash.update(chunk);
@@ -202,7 +211,7 @@ impl<'a> BodyReader<'a> {
         !self.cut
     }
 
-    /// Ends the body.
+    /// Flushes the decoder at the end of the body.
     pub fn end(&mut self) {
         let rest = self.charset.end();
         self.read(&rest);
@@ -216,13 +225,12 @@ impl<'a> BodyReader<'a> {
         }
     }
 
-    /// Bytes read so far.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// SHA-256 of the part that was read, as hex digits. Empty if the monitor does not compare
-    /// bodies.
+    /// Returns the hex-encoded SHA-256 of the bytes read, or an empty string if the monitor does
+    /// not compare bodies.
     pub fn sha256(&self) -> String {
         self.hash
             .as_ref()
@@ -230,17 +238,17 @@ impl<'a> BodyReader<'a> {
             .unwrap_or_default()
     }
 
-    /// Memory for the part that is kept, in bytes.
+    /// Returns the allocated size of the buffer, in bytes.
     pub fn memory(&self) -> usize {
         self.kept.capacity()
     }
 
-    /// Whether the body exceeded the limit.
+    /// Returns `true` if the body exceeded the limit.
     pub fn cut(&self) -> bool {
         self.cut
     }
 
-    /// Makes the answer for [`Judge::judge`](super::Judge::judge).
+    /// Returns the response data to pass to [`Evaluator::evaluate`](super::Evaluator::evaluate).
     pub fn answer<'s>(&'s self, headers: &'s [(String, String)]) -> Answer<'s> {
         let found = |search: &Option<Search<'_>>| search.as_ref().is_some_and(|s| s.found);
         Answer {
@@ -252,7 +260,7 @@ impl<'a> BodyReader<'a> {
         }
     }
 
-    /// The beginning of the body, at most [`SAMPLE_BYTES`].
+    /// Returns up to [`SAMPLE_BYTES`] from the start of the body.
     pub fn into_sample(mut self) -> Vec<u8> {
         if self.kept.len() > SAMPLE_BYTES {
             self.kept.truncate(SAMPLE_BYTES);
@@ -262,7 +270,7 @@ impl<'a> BodyReader<'a> {
     }
 }
 
-/// Searches chunks for a text. Stores at most as many bytes as the text has.
+/// A substring search across chunks. Retains at most the needle's length between chunks.
 #[derive(Debug)]
 struct Search<'a> {
     finder: &'a Finder<'static>,
@@ -280,12 +288,15 @@ impl<'a> Search<'a> {
         if self.found {
             return;
         }
+
         if !self.tail.is_empty() {
-            // A match that crosses the chunks ends within the first `overlap` bytes of this one.
+            // A match that spans the chunk boundary must end within this chunk's first `overlap`
+            // bytes.
             self.tail.extend_from_slice(&chunk[..overlap.min(chunk.len())]);
             self.found = self.finder.find(&self.tail).is_some();
         }
         self.found = self.found || self.finder.find(chunk).is_some();
+
         if chunk.len() >= overlap {
             self.tail.clear();
             self.tail.extend_from_slice(&chunk[chunk.len() - overlap..]);
@@ -330,9 +341,11 @@ mod tests {
         assert_eq!(read(&body, &[b"abcend"], 6), (true, false, 6, b"abcend".to_vec()));
         assert_eq!(read(&body, &[b"abcend"], 5), (false, true, 5, b"abcen".to_vec()));
         assert_eq!(read(&body, &[b"abc", b"en", b"d"], 5), (false, true, 5, b"abcen".to_vec()));
+
         let long = vec![b'x'; 5_000];
         let (_, cut, bytes, sample) = read(&body, &[&long], 10_000);
         assert_eq!((cut, bytes, sample.len()), (false, 5_000, SAMPLE_BYTES));
+
         let whole = Body { whole: true, ..body };
         let mut reader = whole.reader();
         assert!(reader.take(&long, 10_000));
@@ -341,7 +354,6 @@ mod tests {
     }
 
     proptest! {
-        /// However a body is cut into chunks, it holds the text or does not.
         #[test]
         fn chunks_change_nothing(
             body in proptest::collection::vec(0u8..3, 0..64),

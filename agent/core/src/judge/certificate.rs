@@ -1,5 +1,5 @@
-//! `certificate_days` and `chain_days`: how long the leaf certificate, and every certificate that
-//! it depends on, must still be valid.
+//! Certificate expiry rules. `certificate_days` applies to the leaf certificate, and `chain_days`
+//! to every certificate in its chain.
 
 use super::Judgement;
 use hyperverge_protocol::failure::{FailureMessage, Observed};
@@ -15,14 +15,14 @@ pub(super) struct Certificate {
     warn: AtLeast,
 }
 
-/// The shortest remaining time that is accepted.
+/// The minimum remaining validity of the leaf certificate and its chain.
 #[derive(Debug)]
 struct AtLeast {
     leaf: Leads,
     chain: Leads,
 }
 
-/// The time in whole days, and as a share of the lifetime.
+/// A validity threshold, as `(whole days, percentage of the certificate's lifetime)`.
 type Leads = (Option<u32>, Option<Share>);
 
 impl Certificate {
@@ -52,8 +52,8 @@ impl Certificate {
 }
 
 impl AtLeast {
-    /// The first rule that is broken. A missing certificate breaks them, such as that of an http
-    /// check without TLS.
+    /// Returns the first violated threshold. A missing certificate, as in a plain HTTP check,
+    /// violates any threshold.
     fn broken(&self, seen: &Observation, now_s: i64) -> Option<(Reason, FailureMessage)> {
         let tls = seen.details.as_ref().and_then(|details| details.tls.as_ref());
         let lifetime_s = tls.map_or(0, |tls| tls.lifetime_s);
@@ -62,6 +62,7 @@ impl AtLeast {
         if let Some(says) = short(self.leaf, leaf, lifetime_s) {
             return Some((Reason::CertificateDays, says("")));
         }
+
         let chain = tls.map(|tls| left_s(tls.chain_expires_s));
         let says = short(self.chain, chain, lifetime_s)?;
         let whose = match tls.map_or("", |tls| &tls.chain_subject) {
@@ -72,8 +73,8 @@ impl AtLeast {
     }
 }
 
-/// Returns the message if less time is left than `leads` demand. The caller adds whose certificate
-/// it is.
+/// Returns a message formatter if the remaining validity is below `threshold`. The formatter takes
+/// a clause that identifies the expiring certificate.
 fn short(
     leads: Leads,
     left_s: Option<i64>,
@@ -93,6 +94,7 @@ fn short(
         }
         _ => return None,
     };
+
     Some(move |whose: &str| match left_s {
         None => FailureMessage::mismatch(Observed::NoCertificate, "one that is good for longer"),
         Some(left) => {
@@ -189,7 +191,7 @@ mod tests {
 
     #[test]
     fn a_share_is_of_the_lifetime() {
-        // Today's longest, those of 2029, and the shortest there are.
+        // Lifetimes in days: the current maximum, the maximum from 2029, and the shortest in use.
         for (lifetime, left, says) in [
             (200, 51, None),
             (

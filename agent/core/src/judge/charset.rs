@@ -1,15 +1,15 @@
-//! Finds the charset of a body, and converts the body to UTF-8.
+//! Detects a body's charset and transcodes the body to UTF-8.
 //!
-//! As in browsers, the first of these decides: a byte order mark, `Content-Type`, the page itself
-//! (`<meta charset>`, `<?xml encoding>`). Bodies in UTF-8, without a charset, or without text stay
-//! as they are.
+//! The precedence is the same as in browsers: a byte order mark, then `Content-Type`, then a
+//! declaration in the document (`<meta charset>` or `<?xml encoding>`). Bodies that are UTF-8,
+//! binary or have no known charset pass through unchanged.
 
 use encoding_rs::{Decoder, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use std::borrow::Cow;
 
-/// Bytes at the beginning of a page that may name its charset (the HTML standard's prescan).
+/// Number of leading bytes to scan for a charset declaration, as in the HTML standard's prescan.
 const PRESCAN_BYTES: usize = 1_024;
-/// Parts of a `Content-Type` that mean text.
+/// Substrings of a `Content-Type` that indicate a text format.
 const TEXTS: [&str; 6] = ["text/", "json", "xml", "html", "javascript", "yaml"];
 const CHARSET: &str = "charset";
 const ENCODING: &str = "encoding";
@@ -18,7 +18,8 @@ const ENCODING: &str = "encoding";
 #[derive(Debug)]
 pub(super) enum Charset {
     Utf8,
-    /// The charset is not known yet. `pages`: the body itself may name it.
+    /// Buffering input to detect the charset. `is_markup` is set for HTML and XML, which can
+    /// declare their own charset.
     Begun {
         held: Vec<u8>,
         pages: bool,
@@ -27,7 +28,7 @@ pub(super) enum Charset {
 }
 
 impl Charset {
-    /// Reads the charset from the `Content-Type`.
+    /// Creates a decoder for the given `Content-Type`.
     pub(super) fn declared(content_type: Option<&str>) -> Self {
         let told = content_type.unwrap_or("text/").to_ascii_lowercase();
         if !TEXTS.iter().any(|word| told.contains(word)) {
@@ -43,7 +44,7 @@ impl Charset {
         }
     }
 
-    /// Returns the text that can be read once `chunk` is there.
+    /// Processes the next chunk and returns any text that is ready.
     pub(super) fn take<'c>(&mut self, chunk: &'c [u8]) -> Cow<'c, [u8]> {
         match self {
             Self::Utf8 => chunk.into(),
@@ -64,7 +65,7 @@ impl Charset {
         }
     }
 
-    /// Ends the body, and returns the rest of the text.
+    /// Returns any buffered text at the end of the body.
     pub(super) fn end(&mut self) -> Vec<u8> {
         match self {
             Self::Utf8 => Vec::new(),
@@ -77,7 +78,7 @@ impl Charset {
         }
     }
 
-    /// Finds the charset in the beginning of the body.
+    /// Detects the charset from the first bytes of the body.
     fn found(begin: &[u8], pages: bool) -> Self {
         let encoding = match begin {
             [0xfe, 0xff, ..] => Some(UTF_16BE),
@@ -101,7 +102,8 @@ fn decode(decoder: &mut Decoder, chunk: &[u8], last: bool) -> Vec<u8> {
     text.into_bytes()
 }
 
-/// The charset that a page names. The name is read as ASCII, so the page cannot be in UTF-16.
+/// Returns the charset declared in an HTML or XML document. A UTF-16 declaration is treated as
+/// UTF-8, because it was readable as ASCII.
 fn of_page(begin: &[u8]) -> Option<&'static Encoding> {
     let text = String::from_utf8_lossy(begin).to_ascii_lowercase();
     let of_meta =
@@ -111,7 +113,7 @@ fn of_page(begin: &[u8]) -> Option<&'static Encoding> {
     Some(if encoding == UTF_16BE || encoding == UTF_16LE { UTF_8 } else { encoding })
 }
 
-/// The value after `name` and an equals sign, with or without quotes.
+/// Finds `name=value` in `text`, and returns the value without any quotes.
 fn label<'t>(text: &'t str, name: &str) -> Option<&'t [u8]> {
     text.split(name).skip(1).find_map(|rest| {
         let value = rest.trim_start().strip_prefix('=')?.trim_start();

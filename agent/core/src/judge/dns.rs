@@ -1,9 +1,8 @@
-//! `rcode`, `answers`, `answers_only`, `ttl`, `authoritative`, `authority`: expectations about the
-//! answer of a name server.
+//! DNS response rules: `rcode`, `answers`, `answers_only`, `ttl`, `authoritative` and `authority`.
 //!
-//! By default the answer must be NOERROR and hold a record of the requested type. An empty answer
-//! is a success only if the monitor expects one: `answers_only` without `answers`, or `authority`
-//! for a referral.
+//! By default, the response must be NOERROR and contain a record of the requested type. An empty
+//! answer section only passes if the monitor expects it, by setting `answers_only` without
+//! `answers`, or `authority` for a referral.
 
 use super::{Answer, Judgement};
 use hyperverge_protocol::dns::{RecordData, authority_type};
@@ -14,7 +13,7 @@ use hyperverge_protocol::outcome::{DnsFacts, Observation, Reason};
 use hyperverge_protocol::problem::FieldProblem;
 
 const NOERROR: &str = "NOERROR";
-/// Records that a message lists.
+/// Maximum number of records listed in a message.
 const SHOWN: usize = 4;
 
 #[derive(Debug)]
@@ -102,6 +101,7 @@ impl Dns {
         if self.answers.is_empty() && !self.answers_only {
             return Ok(());
         }
+
         let found: Vec<RecordData> = facts
             .answers
             .iter()
@@ -114,8 +114,9 @@ impl Dns {
                 &[&missing.to_string(), &found],
             );
         }
+
         let other = found.iter().find(|f| !self.answers.iter().any(|e| f.same(e)));
-        // A record that cannot be read is not one of the expected records.
+        // Records that can't be parsed count as unexpected.
         let unread = facts.answers.len() - found.len() + unwritten;
         match other {
             _ if !self.answers_only => Ok(()),
@@ -159,6 +160,7 @@ impl Dns {
             }
             _ => {}
         }
+
         match self.authority.iter().find(|expected| !answer.authority.contains(expected)) {
             Some(missing) => {
                 let found = shown(answer.authority);
@@ -183,7 +185,7 @@ fn parse(
         .collect()
 }
 
-/// The first records, for messages.
+/// Formats the first few records for use in a message.
 fn shown(records: &[impl ToString]) -> String {
     let first: Vec<String> = records.iter().take(SHOWN).map(ToString::to_string).collect();
     match records.len().saturating_sub(SHOWN) {
@@ -199,7 +201,7 @@ mod tests {
     use super::*;
     use hyperverge_protocol::outcome::Outcome;
 
-    /// How the answer `facts` ends for a monitor with these sections.
+    /// Evaluates a DNS response against a monitor with the given JSON sections.
     fn judged(sections: &str, facts: DnsFacts, authority: &[&str]) -> Option<(Outcome, Reason)> {
         let spec =
             format!(r#"{{ "name": "a", "kind": "dns", "target": "a.example", {sections} }}"#);

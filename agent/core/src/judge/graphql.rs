@@ -1,4 +1,5 @@
-//! `http.graphql`: a GraphQL server reports a failure in the body, usually with the status 200.
+//! Detects errors for `http.graphql`. GraphQL servers report errors in the body, usually with HTTP
+//! 200.
 
 use super::Judgement;
 use hyperverge_protocol::expression::Facts;
@@ -6,7 +7,7 @@ use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::redaction::excerpt;
 use serde_json::Value;
 
-/// Characters of the server's error in a message.
+/// Maximum number of characters of the server's error to quote in a message.
 const ERROR_CHARS: usize = 200;
 
 pub(super) fn must(facts: &Facts<'_>) -> Result<(), Judgement> {
@@ -23,6 +24,7 @@ pub(super) fn must(facts: &Facts<'_>) -> Result<(), Judgement> {
             .then_some(())
             .ok_or_else(|| failed("the GraphQL answer has no data".into()));
     };
+
     let count = match errors.len() {
         1 => "an error".to_owned(),
         count => format!("{count} errors"),

@@ -1,4 +1,4 @@
-//! `expect.headers` and `warn.headers`: regular expressions for the headers of an http answer.
+//! HTTP header rules: the regular expressions in `expect.headers` and `warn.headers`.
 
 use super::{Answer, Judgement};
 use crate::limits::HEADER_STEPS;
@@ -9,10 +9,10 @@ use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::redaction::excerpt;
 use std::collections::BTreeMap;
 
-/// Characters of a content type in a message.
+/// Maximum number of characters of a content type to quote in a message.
 const TYPE_CHARS: usize = 60;
 
-/// The patterns by header name. Names are lower case and sorted.
+/// Pairs of lowercase header name and pattern, sorted by name.
 type Patterns = Vec<(String, Pattern)>;
 
 #[derive(Debug)]
@@ -51,7 +51,7 @@ impl Headers {
     }
 }
 
-/// If a header is repeated, one of its values must match.
+/// Checks each header against its pattern. A repeated header passes if any of its values matches.
 fn judge(patterns: &Patterns, answer: &Answer<'_>) -> Result<(), String> {
     let mut left = HEADER_STEPS;
     for (name, pattern) in patterns {
@@ -73,9 +73,10 @@ fn judge(patterns: &Patterns, answer: &Answer<'_>) -> Result<(), String> {
         if matches {
             continue;
         }
+
         let message = match (there, costly) {
             (None, _) => format!("the answer has no header {name}"),
-            // Other headers may have secrets.
+            // Only quote `content-type`, because other headers may contain secrets.
             (Some(value), false) if name == "content-type" => {
                 format!(
                     "the header {name} does not match its expected pattern: it is {}",
@@ -105,7 +106,7 @@ mod tests {
 
     #[test]
     fn all_values_together_have_one_budget() {
-        // Each is cheap enough by itself.
+        // Each value on its own is within the budget.
         let pattern = "(?:.{1,50}x){1,5}y";
         let values = |count: usize| vec!["x".repeat(1_000); count];
         let few = judged(pattern, values(2)).expect_err("no match");

@@ -1,6 +1,6 @@
-//! `loss` and `jitter`: how many echo requests got no answer, and how much the round trips varied.
+//! ICMP rules: packet `loss` and round-trip `jitter`.
 //!
-//! A check without any reply fails in the probe and does not get here.
+//! A check with no replies at all fails in the probe, and never reaches these rules.
 
 use super::Judgement;
 use hyperverge_protocol::duration::Span;

@@ -1,7 +1,7 @@
-//! `latency` and `first_byte`: how long the phases of the check took together.
+//! Response time rules: `latency` and `first_byte`.
 //!
-//! It is the sum of the phases. The time from start to end would include the agent's own time,
-//! which grows on a busy host.
+//! Latency is the sum of the check's phases. Wall-clock time would also include the agent's own
+//! overhead, which grows on a busy host.
 
 use super::Judgement;
 use hyperverge_protocol::duration::Span;

@@ -1,19 +1,19 @@
-//! Step 3 of ARCHITECTURE.md, the check: decides whether what a probe saw is a success.
+//! Evaluates a probe's observation against the monitor's rules (step 3 in `ARCHITECTURE.md`).
 //!
-//! A probe only reports facts. This module compares them with `expect`, `warn` and `assert` of the
-//! monitor, without I/O and without a clock. The result names the first rule that is broken, in
-//! this order:
+//! Probes only collect data. This module compares that data with the monitor's `expect`, `warn` and
+//! `assert` sections, without I/O or a clock. It reports the first violated rule, in this order:
 //!
 //! 1. `expect`: status (before the body is read), headers, body (`body`, `body_without`,
-//!    `body_regex`), GraphQL errors, schema, a name server's answer, certificate, loss, jitter, latency;
-//! 2. `assert`, in the order of the monitor;
-//! 3. `warn`: a body that was cut, headers, schema, a name server's answer, certificate, loss, jitter, latency.
+//!    `body_regex`), GraphQL errors, schema, DNS response, certificate, loss, jitter, latency.
+//! 2. `assert`, in the order given in the monitor.
+//! 3. `warn`: truncated body, headers, schema, DNS response, certificate, loss, jitter, latency.
 //!
-//! Messages say what was expected and what was found. Of the answer's body they quote only a
-//! GraphQL error, because the rest may hold secrets.
+//! Messages give the expected and actual values. Apart from GraphQL errors, they never quote the
+//! response body, which may contain secrets.
 //!
-//! To add a rule, write a type in a file of its own. `new` reads the monitor, `must` fails the
-//! check, and `should` degrades it. Then add it to [`Judge::judge`].
+//! To add a rule, create a module with a type whose `new` reads the monitor spec, whose
+//! `check_required` fails the check, and whose `check_warnings` degrades it. Then add it to
+//! [`Evaluator::evaluate`].
 
 mod addresses;
 mod assertions;
@@ -37,65 +37,66 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Measurements, Observation, Outcome, Reason};
 use hyperverge_protocol::problem::FieldProblem;
 
-/// The parts of the target's answer that are not in the [`Observation`].
+/// The parts of the target's response that are not recorded in the [`Observation`].
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Answer<'a> {
-    /// Names are lower case. Order and repetitions are those of the answer. May be empty unless
-    /// [`Wants::headers`].
+    /// Response headers with lowercase names, preserving order and duplicates. May be empty unless
+    /// [`CaptureOptions::headers`] is set.
     pub headers: &'a [(String, String)],
-    /// http: the decoded part of the body that was read and kept, see [`Wants::body`]. tcp: all
-    /// received bytes.
+    /// For HTTP, the decoded body as far as it was retained (see [`CaptureOptions::body`]). For
+    /// TCP, all received bytes.
     pub body: &'a [u8],
     /// Whether the body was longer than the part that was read.
     pub cut: bool,
-    /// The texts that a [`BodyReader`] found.
+    /// Which search strings the [`BodyReader`] found in the body.
     pub found: Found,
-    /// dns: data of the NS and SOA records in the authority section.
+    /// For DNS, the data of the NS and SOA records in the authority section.
     pub authority: &'a [String],
-    /// dns: number of other records of the requested type, whose data has no text form.
+    /// For DNS, the number of additional records of the requested type that have no text
+    /// representation.
     pub unwritten: usize,
-    /// The values of earlier steps.
+    /// Values extracted by earlier steps of a flow.
     pub values: Option<&'a Values>,
 }
 
-/// Everything that follows from one answer.
+/// The result of evaluating a response, with any extracted values and measurements.
 #[derive(Debug)]
 pub struct Findings {
     pub judged: Result<(), Judgement>,
-    /// `until` of a step is not true yet.
+    /// Whether the step's `until` condition is still false.
     pub is_pending: bool,
-    /// The values for later steps. They are there after a failure too, because its message may
-    /// show them, and the clean-up needs them.
+    /// Values extracted for later steps. Also set on failure, because the error message may contain
+    /// them and cleanup steps need them.
     pub taken: Vec<(String, serde_json::Value)>,
     pub measurements: Measurements,
 }
 
-/// What a probe must keep of an answer for the rules of its monitor.
+/// The parts of a response that a probe must capture to evaluate the monitor's rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Wants {
     pub body: WantsBody,
-    /// Whether [`Answer::headers`] must be set.
+    /// Whether [`ResponseData::headers`] must be populated.
     pub headers: bool,
 }
 
-/// The part of the body to keep. [`BodyReader`] does it.
+/// How much of the body a [`BodyReader`] needs to process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WantsBody {
     /// Count the bytes and keep a sample.
     Count,
-    /// Search for texts while the body arrives.
+    /// Search for strings as the body streams in.
     Search,
-    /// Keep the whole body until it is judged.
+    /// Buffer the entire body for evaluation.
     Whole,
 }
 
-/// Why an observation is not `ok`.
+/// A rule violation that fails or degrades a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Judgement {
-    /// `Fail` or `Degraded`.
+    /// Always `Fail` or `Degraded`.
     pub outcome: Outcome,
     pub reason: Reason,
-    /// A message for people: what was expected, and what was found.
+    /// Human-readable description of the expected and actual values.
     pub message: String,
     pub metadata: Box<MessageMetadata>,
 }
@@ -112,7 +113,7 @@ impl Judgement {
     }
 }
 
-/// The compiled rules of one monitor.
+/// Evaluates responses against a monitor's compiled rules.
 #[derive(Debug)]
 pub struct Judge {
     status: status::Status,
@@ -126,12 +127,12 @@ pub struct Judge {
     dns: dns::Dns,
     wants_headers: bool,
     is_graphql: bool,
-    /// Multiplies the limits of steps and JSON values.
+    /// Multiplier for the limits on evaluation steps and JSON values.
     factor: u64,
 }
 
 impl Judge {
-    /// Compiles the rules of `spec`. The error names the field that cannot be compiled.
+    /// Compiles the rules in `spec`. On failure, the error identifies the invalid field.
     pub fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
         let assertions = assertions::Assertions::new(spec)?;
         let (headers, schemas) = (headers::Headers::new(spec)?, schema::Schemas::new(spec)?);
@@ -152,27 +153,29 @@ impl Judge {
         })
     }
 
-    /// What the [`Answer`] must contain.
+    /// Returns the parts of the response that the rules need.
     pub fn wants(&self) -> Wants {
         Wants { body: self.body.wants(), headers: self.wants_headers }
     }
 
-    /// Judges the status of an http answer, before its body is read.
+    /// Checks an HTTP status code. Called before the body is read.
     pub fn judge_status(&self, status: u16) -> Result<(), Judgement> {
         self.status.must(status)
     }
 
-    /// Makes a reader for the body of an http answer.
+    /// Creates a reader for an HTTP response body.
     pub fn body_reader(&self) -> BodyReader<'_> {
         self.body.reader()
     }
 
-    /// Judges an answer, and takes values and measurements from it. The body is parsed only once.
+    /// Evaluates a response and extracts values and measurements from it, parsing the body only
+    /// once.
     pub fn examine(&self, seen: &Observation, answer: &Answer<'_>, now_ms: i64) -> Findings {
         let (facts, assertions) = (self.facts(seen, answer, now_ms), &self.assertions);
         let (until, mut taken) = (assertions.until(&facts), Vec::new());
         let is_pending = until.is_err();
         let mut judged = until.and_then(|()| self.apply(seen, answer, &facts, now_ms));
+
         for value in assertions.take(&facts) {
             match value {
                 Ok(value) => taken.push(value),
@@ -183,7 +186,7 @@ impl Judge {
         Findings { judged, is_pending, taken, measurements: assertions.measure(&facts) }
     }
 
-    /// Judges a check that got its answer. `now_ms` is the time since 1970.
+    /// Evaluates a response. `now_ms` is in milliseconds since the Unix epoch.
     pub fn judge(
         &self,
         seen: &Observation,
@@ -193,8 +196,8 @@ impl Judge {
         self.apply(seen, answer, &self.facts(seen, answer, now_ms), now_ms)
     }
 
-    /// Whether more of a stream cannot improve the result: the rules about the body hold, or a
-    /// forbidden text has come.
+    /// Returns `true` if reading more of a stream can't improve the result, because the body rules
+    /// already pass or a forbidden string was found.
     pub fn is_decided(&self, seen: &Observation, answer: &Answer<'_>, now_ms: i64) -> bool {
         let facts = self.facts(seen, answer, now_ms);
         answer.found.without
@@ -211,6 +214,7 @@ impl Judge {
         now_ms: i64,
     ) -> Result<(), Judgement> {
         let now_s = now_ms.div_euclid(1_000);
+
         self.headers.must(answer)?;
         self.body.must(answer)?;
         if self.is_graphql {
@@ -222,6 +226,7 @@ impl Judge {
         self.icmp.must(seen)?;
         self.latency.must(seen)?;
         self.assertions.must(facts)?;
+
         self.body.should(answer, answer.cut.then(|| self.assertions.denial()).flatten())?;
         self.headers.should(answer)?;
         self.schemas.should(facts)?;
@@ -253,7 +258,7 @@ mod tests {
         Judge::new(&spec).expect("good rules")
     }
 
-    /// What an answer in 500 ms with a certificate for 10 days and an empty body is.
+    /// Evaluates an empty response that took 500 ms and whose certificate expires in 10 days.
     fn judged(more: Value) -> Option<(Outcome, Reason)> {
         let mut seen = Observation::bare(Outcome::Ok, None, "");
         seen.phases.processing = Some(Duration::from_millis(500));

@@ -1,4 +1,4 @@
-//! `expect.schema` and `warn.schema`: the contract of an answer.
+//! Validates a response against the JSON schemas in `expect.schema` and `warn.schema`.
 
 use super::Judgement;
 use hyperverge_protocol::expression::Facts;
@@ -9,7 +9,7 @@ use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::schema::Schema;
 
-/// In boxes, because few monitors have them.
+/// A monitor's compiled schemas. They are boxed because few monitors have any.
 #[derive(Debug)]
 pub(super) struct Schemas {
     expect: Option<Box<Schema>>,

@@ -1,4 +1,4 @@
-//! `expect.status`: accepted statuses of an http answer.
+//! Checks an HTTP status code against `expect.status`.
 
 use super::Judgement;
 use hyperverge_protocol::failure::{FailureMessage, Observed};

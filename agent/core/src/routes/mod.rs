@@ -1,8 +1,8 @@
-//! Chooses the route to the control plane, and decides when to look for another one.
+//! Chooses a route to the control plane, and decides when to fail over.
 //!
-//! Each agent prefers the QUIC addresses in its own order, so a fleet spreads over the gateways.
-//! WebSocket comes last. A session stays open while the agent looks, and ends only when another
-//! route has answered.
+//! Each agent ranks the QUIC addresses differently, which spreads a fleet across the gateways.
+//! WebSocket is the last resort. The current session stays open during failover, and only ends once
+//! another route has responded.
 
 mod progress;
 #[cfg(test)]
@@ -17,17 +17,17 @@ use crate::limits::{
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
-/// A way to the control plane.
+/// A transport and address for reaching the control plane.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Route {
-    /// `host:port`.
+    /// A QUIC endpoint, as `host:port`.
     Quic(String),
     /// The control plane's `public_url`.
     WebSocket(String),
 }
 
 impl Route {
-    /// The route to `host:port` or to a URL.
+    /// Creates a WebSocket route from a URL, or a QUIC route from `host:port`.
     pub fn of(address: &str) -> Self {
         match address.contains("://") {
             true => Self::WebSocket(address.to_owned()),
@@ -45,39 +45,42 @@ impl Route {
     }
 }
 
-/// A route to try. It starts after `after_ms`, or when all earlier ones have failed.
+/// A planned connection attempt. It starts after `delay_ms`, or as soon as all earlier attempts
+/// have failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attempt {
     pub route: Route,
     pub after_ms: i64,
 }
 
-/// A route whose sessions have stalled.
+/// Backoff state for a route whose sessions have stalled.
 #[derive(Debug, Clone, Copy, Default)]
 struct Trouble {
-    /// Short sessions in a row.
+    /// Number of consecutive short sessions that ended in a stall.
     strikes: u32,
     avoided_until_ms: i64,
 }
 
-/// The routes of an agent. Times are those of the boot clock.
+/// The agent's known routes to the control plane. All times are from the boot clock.
 #[derive(Debug, Default)]
 pub struct Routes {
-    /// The best one first.
+    /// Routes in order of preference.
     preferred: Vec<Route>,
     troubles: BTreeMap<Route, Trouble>,
     connected_ms: i64,
-    /// When the last search of this session began, and why.
+    /// When this session last searched for another route, and the stall that prompted the search,
+    /// if any.
     searched: (i64, Option<Stall>),
 }
 
-/// Where `address` stands in the order of the agent with this id.
+/// Returns the sort key of `address` for this agent, using rendezvous hashing.
 pub fn rank(agent_id: &[u8], address: &str) -> [u8; 32] {
     Sha256::new().chain_update(agent_id).chain_update(address).finalize().into()
 }
 
 impl Routes {
-    /// Sets the known routes. Within a transport, the `fallbacks` come last, in their order.
+    /// Replaces the known routes. Within each transport, `fallbacks` are ranked last, in the given
+    /// order.
     pub fn replace(&mut self, agent_id: &[u8], advertised: Vec<Route>, fallbacks: Vec<Route>) {
         let mut all = advertised;
         all.sort_by_key(|route| rank(agent_id, route.address()));
@@ -87,29 +90,30 @@ impl Routes {
                 all.push(fallback);
             }
         }
+
         all.sort_by_key(Route::is_websocket);
         self.troubles.retain(|route, _| all.contains(route));
         self.preferred = all;
     }
 
-    /// All routes, the best one first.
+    /// Returns all routes in order of preference.
     pub fn all(&self) -> &[Route] {
         &self.preferred
     }
 
-    /// What to try without a session.
+    /// Returns the connection attempts to make when there is no session.
     pub fn attempts(&self, now_ms: i64) -> Vec<Attempt> {
         self.staggered(self.preferred.iter(), now_ms)
     }
 
-    /// A session begins.
+    /// Records the start of a session.
     pub fn handle_connected(&mut self, now_ms: i64) {
         self.connected_ms = now_ms;
         self.searched = (now_ms, None);
     }
 
-    /// The session on `route` has ended because it stalled. Each short session in a row doubles the
-    /// time in which other routes come first.
+    /// Deprioritises `route` after its session stalled. The penalty doubles with each consecutive
+    /// short session.
     pub fn handle_stalled(&mut self, route: &Route, stall: Stall, now_ms: i64) {
         let trouble = self.troubles.entry(route.clone()).or_default();
         if now_ms - self.connected_ms >= ROUTE_STABLE_MS {
@@ -120,23 +124,25 @@ impl Routes {
         trouble.strikes = trouble.strikes.saturating_add(1);
     }
 
-    /// What to try beside the session on `current`. Empty if nothing is due.
+    /// Returns the alternative routes to try while connected through `current`, or an empty list if
+    /// no search is due.
     pub fn search(&mut self, current: &Route, stall: Option<Stall>, now_ms: i64) -> Vec<Attempt> {
         let (last_ms, last_stall) = self.searched;
         let every = if stall.is_some() { SEARCH_EVERY_MS } else { RETURN_EVERY_MS };
         if now_ms - last_ms < every && (stall.is_none() || stall == last_stall) {
             return Vec::new();
         }
+
         self.searched = (now_ms, stall);
         let all = self.preferred.iter();
         let is_usable = |route: &&Route| !self.is_avoided(route, now_ms);
         let routes: Vec<&Route> = match stall {
             None => all.take_while(|route| *route != current).filter(is_usable).collect(),
-            // The WebSocket usually leads to the same control plane.
+            // Skip WebSocket routes, which usually lead to the same control plane.
             Some(Stall::Unacknowledged) => {
                 all.filter(|route| !route.is_websocket()).filter(is_usable).collect()
             }
-            // The same address may lead to another replica.
+            // Also retry the current address, because it may reach a different replica.
             Some(Stall::Silent) => all.filter(|route| *route != current).chain([current]).collect(),
         };
         self.staggered(routes.into_iter(), now_ms)
@@ -146,11 +152,13 @@ impl Routes {
         self.troubles.get(route).is_some_and(|trouble| now_ms < trouble.avoided_until_ms)
     }
 
-    /// QUIC before WebSocket, and avoided routes last. Each group has a head start on the next.
+    /// Schedules attempts in groups: QUIC, then WebSocket, then penalised routes. Each group gets a
+    /// head start on the next.
     fn staggered<'a>(&self, routes: impl Iterator<Item = &'a Route>, now_ms: i64) -> Vec<Attempt> {
         let group = |route: &Route| (self.is_avoided(route, now_ms), route.is_websocket());
         let mut routes: Vec<&Route> = routes.collect();
         routes.sort_by_key(|route| group(route));
+
         let mut attempts = Vec::new();
         for (number, routes) in (0..).zip(routes.chunk_by(|a, b| group(a) == group(b))) {
             attempts.extend((0..).zip(routes).map(|(place, route): (i64, _)| {

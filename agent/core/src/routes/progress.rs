@@ -1,17 +1,17 @@
-//! Notices a connection that is open but does no work.
+//! Detects connections that are open but making no progress.
 
 use crate::limits::{SILENT_MS, UNACKNOWLEDGED_MS};
 
-/// How a session has stalled.
+/// The way in which a session has stalled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stall {
-    /// Nothing arrives at all. The network is broken, or the control plane is gone or frozen.
+    /// No packets are arriving: the network is down, or the control plane has crashed or frozen.
     Silent,
-    /// The control plane answers, but stores no batch.
+    /// The control plane is responding, but not acknowledging batches.
     Unacknowledged,
 }
 
-/// What one connection has sent and received. Times are those of the boot clock.
+/// Tracks a connection's activity to detect stalls. All times are from the boot clock.
 #[derive(Debug, Default)]
 pub struct Progress {
     packets: u64,
@@ -20,15 +20,17 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// The transport has received this many packets in all. They also arrive while a control plane
-    /// is too busy to read, so it is not taken for a dead one.
+    /// Updates the total number of packets received by the transport.
+    ///
+    /// Packets still arrive when the control plane is too busy to read, which distinguishes a busy
+    /// peer from a dead one.
     pub fn handle_packets(&mut self, packets: u64) {
         if std::mem::replace(&mut self.packets, packets) != packets {
             self.silent_since_ms = None;
         }
     }
 
-    /// A frame was sent.
+    /// Records that a frame was sent.
     pub fn handle_sent(&mut self, is_batch: bool, now_ms: i64) {
         self.silent_since_ms.get_or_insert(now_ms);
         if is_batch {
@@ -36,7 +38,7 @@ impl Progress {
         }
     }
 
-    /// A batch was acknowledged. `others_wait`: it was not the last one.
+    /// Records that a batch was acknowledged.
     pub fn handle_acknowledged(&mut self, others_wait: bool, now_ms: i64) {
         self.unacknowledged_since_ms = others_wait.then_some(now_ms);
     }

@@ -1,22 +1,21 @@
-//! Decides which waiting slot starts next.
+//! Admission control: decides which waiting slot starts next.
 //!
-//! Due slots wait in one line, in the order in which their monitors joined it. Three rules can hold
-//! a slot back. Slots behind it are not affected.
+//! Due slots wait in a FIFO queue. Three limits can delay a slot, without blocking the slots behind
+//! it:
 //!
-//! - **Limit per target.** Only some checks of one host run at once. So a host with thousands of
-//!   monitors does not get thousands of connections, and a host that hangs does not use up the
-//!   agent. A slot beyond the limit is parked at its target. When a check of the target ends, the
-//!   slot returns to its old place in the line. Slow monitors are parked separately, and one of
-//!   each kind returns: if other hosts use up the slow share, the slow one must not take the place
-//!   of a quick one.
-//! - **Slow share.** A check that hangs keeps its place until the timeout, a thousand times longer
-//!   than one that is answered. So monitors whose last check was slow may use only part of the
-//!   places. If half of all targets hang, the other half is still checked on time, after one round.
-//! - **Turn.** If all checks started at once, they would wait for each other inside the runtime,
-//!   while their own timers run. So only a few start per turn, and a turn lasts until each of them
-//!   has run. The others wait here, where a slot that waits too long is missed instead of measured
-//!   late. If turns get long, fewer checks start in each, and if they are short, more. An
-//!   overloaded agent thus skips checks of all monitors evenly.
+//! - **Per-target limit.** Concurrent checks of one host are limited, so that a host with thousands
+//!   of monitors doesn't receive thousands of connections, and a hanging host can't exhaust the
+//!   agent. Excess slots are parked at the target, and regain their queue position when one of its
+//!   checks finishes. Slow and fast monitors are parked separately and one of each is unparked, so
+//!   that a slow monitor that is blocked by the slow quota can't hold up a fast monitor.
+//! - **Slow quota.** A hanging check occupies capacity until it times out, about a thousand times
+//!   longer than a normal check. Monitors whose last check was slow may therefore use only part of
+//!   the capacity. If half of all targets hang, the other half is back on schedule after one round.
+//! - **Starts per tick.** Checks that all start at once would queue inside the runtime with their
+//!   timers running. Each tick therefore starts only a few, and lasts until they have all been
+//!   polled. The rest wait here, where a long delay results in a missed slot rather than a skewed
+//!   measurement. The limit shrinks when ticks are long and grows when they are short, so an
+//!   overloaded agent sheds load evenly across monitors.
 
 use super::entry::Entry;
 use crate::limits::{
@@ -24,32 +23,32 @@ use crate::limits::{
 };
 use std::collections::BTreeMap;
 
-/// How many checks may run at once, in total and for each target. At least 1.
+/// Maximum number of concurrent checks, in total and per target. Both are at least 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Caps {
     pub in_flight: usize,
     pub per_target: usize,
 }
 
-/// Whether a confirmation check may start. It does not wait in the line.
+/// When a confirmation check, which bypasses the queue, is allowed to start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Admits {
     Now,
-    /// Only the turn is used up.
+    /// There is capacity, but this tick's start limit has been reached.
     NextTurn,
-    /// When another check has ended.
+    /// A concurrency limit has been reached, so another check must finish first.
     Later,
 }
 
-/// A host that monitors check.
+/// Admission state for one target host.
 #[derive(Debug, Default)]
 struct Target {
     in_flight: usize,
-    /// Entries beyond the limit of this target.
+    /// Entries that are blocked by the per-target limit.
     parked: Lines,
 }
 
-/// Entries by their place in the line. Those whose last check was slow are separate.
+/// Entry indices keyed by queue position, split by whether the monitor's last check was slow.
 #[derive(Debug, Default)]
 struct Lines {
     quick: BTreeMap<u64, usize>,
@@ -67,7 +66,7 @@ impl Lines {
     }
 }
 
-/// See the documentation of this module.
+/// Enforces concurrency limits on starting checks. See the module documentation.
 #[derive(Debug)]
 pub(super) struct Admission {
     caps: Caps,
@@ -99,32 +98,35 @@ impl Admission {
         self.caps
     }
 
-    /// Empties the line for a set with this many targets. Running checks keep their places. Call
-    /// [`Self::adopt`] for each whose target is still in the set.
+    /// Clears the queue and per-target state for a new assignment set.
+    ///
+    /// Running checks still count towards the global limit. Call [`Self::restore_target_in_flight`]
+    /// for each running check whose target is in the new set.
     pub(super) fn clear(&mut self, targets: usize) {
         self.line.clear();
         self.targets.clear();
         self.targets.resize_with(targets, Target::default);
     }
 
-    /// Counts a check that was started before a reset and still runs.
+    /// Accounts for a check that is still running from before a reset.
     pub(super) fn resume(&mut self, slow: bool) {
         self.in_flight += 1;
         self.slow_in_flight += usize::from(slow);
     }
 
-    /// Counts a running check of the previous set for `target`.
+    /// Counts a check that is still running from the previous assignment set against `target`.
     pub(super) fn adopt(&mut self, target: usize) {
         self.targets[target].in_flight += 1;
     }
 
-    /// Empties the line. Running checks still count for their targets.
+    /// Removes all waiting entries. Running checks still count against their targets.
     pub(super) fn dismiss(&mut self) {
         self.line.clear();
         self.targets.iter_mut().for_each(|target| target.parked.clear());
     }
 
-    /// Joins the line, at its old place `had` or else at the end.
+    /// Queues an entry at its previous position, or at the back if it has none. Returns the
+    /// position.
     pub(super) fn join(&mut self, position: usize, had: Option<u64>, slow: bool) -> u64 {
         let place = had.unwrap_or_else(|| {
             self.next_place += 1;
@@ -134,12 +136,12 @@ impl Admission {
         place
     }
 
-    /// A new turn begins.
+    /// Resets the start limit for a new tick.
     pub(super) fn next_turn(&mut self) {
         self.left_this_turn = self.per_turn;
     }
 
-    /// A turn took this long, and more checks were waiting.
+    /// Adapts the start limit to the duration of a tick that left checks waiting.
     pub(super) fn note_turn(&mut self, took_us: i64) {
         if took_us > TURN_US {
             self.per_turn = (self.per_turn / 2).max(STARTS_PER_TURN_LEAST);
@@ -149,17 +151,17 @@ impl Admission {
         }
     }
 
-    /// Whether one more check may run.
+    /// Returns `true` if the global concurrency limit allows another check.
     pub(super) fn has_room(&self) -> bool {
         self.in_flight < self.caps.in_flight
     }
 
-    /// Whether a slot waits only for the next turn.
+    /// Returns `true` if a slot is blocked only by the per-tick start limit.
     pub(super) fn is_held(&self) -> bool {
         self.left_this_turn == 0 && self.has_room() && self.front().is_some()
     }
 
-    /// Whether a confirmation check of `target` may start before the slots in the line.
+    /// Decides whether a confirmation check of `target` can start ahead of the queued slots.
     pub(super) fn admits(&self, target: usize) -> Admits {
         if !self.has_room() || self.targets[target].in_flight >= self.caps.per_target {
             return Admits::Later;
@@ -167,7 +169,7 @@ impl Admission {
         if self.left_this_turn == 0 { Admits::NextTurn } else { Admits::Now }
     }
 
-    /// Removes the next slot that may start from the line.
+    /// Dequeues the next entry that is allowed to start, and returns its index.
     pub(super) fn next<C>(&mut self, entries: &[Entry<C>]) -> Option<usize> {
         while self.left_this_turn > 0 && self.has_room() {
             let (place, slow) = self.front()?;
@@ -181,20 +183,20 @@ impl Admission {
         None
     }
 
-    /// The first place in the line whose share is not used up, and whether it belongs to a slow
-    /// monitor.
+    /// Returns the first queue position that isn't blocked by the slow quota, and whether its
+    /// monitor is slow.
     fn front(&self) -> Option<(u64, bool)> {
         let quick = self.line.quick.first_key_value().map(|(place, _)| (*place, false));
         let slow = self.line.slow.first_key_value().map(|(place, _)| (*place, true));
-        let slow = slow.filter(|_| self.slow_in_flight < self.slow_share());
-        [quick, slow].into_iter().flatten().min()
+        let first_slow_allowed = if self.slow_in_flight < self.slow_share() { slow } else { None };
+        [quick, first_slow_allowed].into_iter().flatten().min()
     }
 
     fn slow_share(&self) -> usize {
         (self.caps.in_flight * SLOW_EIGHTHS / 8).max(1)
     }
 
-    /// The entry that [`Self::next`] returned has started.
+    /// Counts a newly started check against the limits.
     pub(super) fn started(&mut self, target: usize, slow: bool) {
         self.left_this_turn = self.left_this_turn.saturating_sub(1);
         self.in_flight += 1;
@@ -202,7 +204,8 @@ impl Admission {
         self.targets[target].in_flight += 1;
     }
 
-    /// A check has ended. `target` is `None` if the set does not have it any more.
+    /// Releases a finished check's capacity. `target` is `None` if the target is no longer
+    /// assigned.
     pub(super) fn ended(&mut self, target: Option<usize>, slow: bool) {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.slow_in_flight = self.slow_in_flight.saturating_sub(usize::from(slow));
@@ -213,7 +216,9 @@ impl Admission {
         }
     }
 
-    /// A place at `target` is free, or the slot that returned for it did not use it.
+    /// Moves the first parked fast and slow entries of `target` back to the queue.
+    ///
+    /// Called when the target gains capacity, or when an unparked entry didn't use that capacity.
     pub(super) fn unpark(&mut self, target: usize) {
         for slow in [false, true] {
             if let Some((place, position)) = self.targets[target].parked.of(slow).pop_first() {

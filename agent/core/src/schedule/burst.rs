@@ -1,19 +1,22 @@
-//! Bursts: rounds of confirmation checks that the control plane orders.
+//! Runs the rounds of confirmation checks ordered by the control plane (*bursts* on the wire).
 //!
-//! A burst checks one monitor at once, and again [`BURST_SPACING`] after each answer. It ends with
-//! the first success, or after as many failures as the order says. A target that hangs fails only
-//! at the timeout. So if a check gets no answer within [`BURST_SPACING`], the next one starts
-//! beside it. A burst adds little load:
+//! A round checks one monitor immediately, and again [`BURST_SPACING`] after each result. It ends
+//! on the first success, or after the requested number of failures. A hanging target only fails at
+//! the timeout, so if a check has no result within [`BURST_SPACING`], the next check starts
+//! concurrently.
 //!
-//! - A monitor has at most [`MONITOR_IN_FLIGHT`] running checks, of slots and bursts together. The
-//!   second starts once the first has run for [`BURST_SPACING`].
-//! - The limits for running checks, for the target and for starts per turn apply. Confirmation
-//!   checks only skip the line, because they are urgent, and the slow share, because they often
-//!   check what hangs. So the number of bursts is limited.
-//! - Each order runs once. The agent remembers it until long after it has expired.
+//! The extra load is bounded:
 //!
-//! Confirmation checks have no slot. None of them is missed, and `complete_through` does not wait
-//! for them. A slot of the same monitor that waits too long because of them is missed.
+//! - A monitor has at most [`MAX_IN_FLIGHT_PER_MONITOR`] running checks of either kind. The second
+//!   starts once the first has run for [`BURST_SPACING`].
+//! - The global, per-target and per-tick limits all apply. Confirmation checks bypass the queue
+//!   because they are urgent, and the slow quota because their targets often hang. To compensate,
+//!   the number of rounds is limited.
+//! - Each order runs only once. Its ID is retained until well after it expires.
+//!
+//! Confirmation checks have no slot, so they are never reported as missed and don't delay
+//! `complete_through`. They can cause the same monitor's scheduled slot to be missed by making it
+//! wait too long.
 
 #[cfg(doc)]
 use crate::limits::MONITOR_IN_FLIGHT;
@@ -25,29 +28,29 @@ use uuid::Uuid;
 const SPACING_MS: i64 = BURST_SPACING.as_millis() as i64;
 const LIFE_MS: i64 = BURST_LIFE.as_millis() as i64;
 
-/// An order with a valid signature. Times are control-plane time.
+/// A verified order for a round of confirmation checks. Timestamps are in control plane time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Burst {
     pub id: Uuid,
     pub monitor: Uuid,
     pub revision: u64,
-    /// The burst ends after this many checks without a success; at least 1.
+    /// The round ends after this many failed checks. At least 1.
     pub failures: u32,
     /// No check starts before this time.
     pub asked_ms: i64,
-    /// No check starts from this time on.
+    /// No check starts at or after this time.
     pub expires_ms: i64,
 }
 
-/// One check of a burst.
+/// Identifies one check within a confirmation round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BurstCheck {
     pub id: Uuid,
-    /// 1, 2, …
+    /// One-based index of the check within its round.
     pub index: u32,
 }
 
-/// Why an order is refused.
+/// The reason that a confirmation order was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, strum::VariantArray)]
 pub enum BurstRefusal {
     #[error("this order was already accepted")]
@@ -65,7 +68,7 @@ pub enum BurstRefusal {
 }
 
 impl BurstRefusal {
-    /// The word in logs and metrics.
+    /// Returns the error's name for logs and metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Known => "known",
@@ -78,49 +81,48 @@ impl BurstRefusal {
     }
 }
 
-/// A burst that is not finished.
+/// A confirmation round in progress.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Active {
     pub(super) burst: Burst,
-    /// Position of the monitor's entry.
+    /// Index of the monitor's entry in the schedule.
     pub(super) entry: usize,
-    /// Checks that have started.
     started: u32,
-    /// Checks that have ended, all without a success.
+    /// Number of finished checks. All of them failed, since a success ends the round.
     ended: u32,
-    /// When the next check may start. `None` if the running checks can still complete the burst.
+    /// When the next check may start, or `None` if the running checks are enough to complete the
+    /// round.
     next_ms: Option<i64>,
-    /// When the running check of this monitor will have run long enough to start another beside it.
+    /// When the monitor's running check will be old enough for a second check to overlap with it.
     beside_ms: Option<i64>,
 }
 
 impl Active {
-    /// Sets when the next check is due. Call it when a check has started, and when the newest has
-    /// ended.
+    /// Schedules the next check. Call this when a check starts, and when the latest check finishes.
     fn set_next(&mut self, now_ms: i64) {
         let needed = self.started < self.burst.failures;
         self.next_ms = needed.then(|| now_ms.saturating_add(SPACING_MS));
     }
 
-    /// Whether the next check is due. A clock that was set back does not delay it.
+    /// Returns `true` if the next check is due. A backward clock step does not delay it.
     pub(super) fn is_due(&self, now_ms: i64) -> bool {
         let due = |next: i64| next <= now_ms || next - now_ms > SPACING_MS;
         self.burst.asked_ms <= now_ms && self.next_ms.is_some_and(due)
     }
 }
 
-/// See the documentation of this module.
+/// The active confirmation rounds, and the order IDs needed to reject duplicates.
 #[derive(Debug, Default)]
 pub(super) struct Bursts {
-    /// In the order of their arrival.
+    /// Unfinished rounds, in order of arrival.
     active: Vec<Active>,
-    /// When each accepted order expires.
+    /// The expiry time of each accepted order, keyed by order ID.
     remembered: BTreeMap<Uuid, i64>,
 }
 
 impl Bursts {
-    /// Takes an order. `entry` is the position of its monitor. A new order replaces an older one
-    /// for the same monitor.
+    /// Accepts an order, replacing any active round for the same monitor. `entry` is the index of
+    /// the monitor's schedule entry.
     pub(super) fn take(
         &mut self,
         burst: Burst,
@@ -128,8 +130,9 @@ impl Bursts {
         now_ms: i64,
     ) -> Result<(), BurstRefusal> {
         self.end_expired(now_ms);
-        // Orders are remembered for longer than they are valid, because the clock may be set back.
+        // Retain order IDs past their expiry, because the clock may be stepped back.
         self.remembered.retain(|_, expires_ms| now_ms < expires_ms.saturating_add(LIFE_MS));
+
         if self.remembered.contains_key(&burst.id) {
             return Err(BurstRefusal::Known);
         }
@@ -144,12 +147,14 @@ impl Bursts {
         if !(1..=STREAK_MAX).contains(&burst.failures) {
             return Err(BurstRefusal::Failures);
         }
+
         let entry = entry.ok_or(BurstRefusal::NotHeld)?;
         let replaced = self.active.iter().position(|a| a.burst.monitor == burst.monitor);
         let others = self.active.len() - usize::from(replaced.is_some());
         if others >= ACTIVE_BURSTS || self.remembered.len() >= REMEMBERED_BURSTS {
             return Err(BurstRefusal::Full);
         }
+
         if let Some(replaced) = replaced {
             self.active.remove(replaced);
         }
@@ -159,20 +164,20 @@ impl Bursts {
         Ok(())
     }
 
-    /// Ends bursts that have expired. After the clock was set back, also those that begin far in
-    /// the future.
+    /// Removes expired rounds, and rounds that now start far in the future because the clock was
+    /// stepped back.
     pub(super) fn end_expired(&mut self, now_ms: i64) {
         let ahead = now_ms.saturating_add(BURST_SKEW_MS);
         self.active.retain(|a| now_ms < a.burst.expires_ms && a.burst.asked_ms <= ahead);
     }
 
-    /// Ends all bursts. Their orders are still remembered.
+    /// Cancels all rounds. Their order IDs are retained for deduplication.
     pub(super) fn end_all(&mut self) {
         self.active.clear();
     }
 
-    /// Applies a new set. `entry` returns the position of a monitor's revision. Bursts without one
-    /// end.
+    /// Updates entry indices after the assignment set changes. Rounds for which `find_entry`
+    /// returns `None` are cancelled.
     pub(super) fn renew(&mut self, entry: impl Fn(Uuid, u64) -> Option<usize>) {
         self.active.retain_mut(|active| {
             let at = entry(active.burst.monitor, active.burst.revision);
@@ -185,7 +190,7 @@ impl Bursts {
         &self.active
     }
 
-    /// A check of the active burst at `place` starts.
+    /// Records the start of the next check in an active round.
     pub(super) fn started(&mut self, place: usize, now_ms: i64) -> BurstCheck {
         let active = &mut self.active[place];
         active.started += 1;
@@ -194,8 +199,8 @@ impl Bursts {
         BurstCheck { id: active.burst.id, index: active.started }
     }
 
-    /// Whether the newest check of the monitor has not run long enough to start one of the burst at
-    /// `place` beside it. If so, the burst tries again when it has.
+    /// Returns `true` and schedules a retry if the monitor's running check is too recent for
+    /// another check to overlap with it.
     pub(super) fn is_too_soon(&mut self, place: usize, ran_ms: i64, now_ms: i64) -> bool {
         let too_soon = ran_ms < SPACING_MS;
         if too_soon {
@@ -205,7 +210,7 @@ impl Bursts {
         too_soon
     }
 
-    /// A check has ended. Does nothing if its burst is over.
+    /// Records a check's result. Does nothing if the round has already ended.
     pub(super) fn ended(&mut self, check: BurstCheck, succeeded: bool, now_ms: i64) {
         let Some(place) = self.active.iter().position(|a| a.burst.id == check.id) else { return };
         let active = &mut self.active[place];
@@ -217,7 +222,7 @@ impl Bursts {
         }
     }
 
-    /// When the next check may start, among those that were not due at `seen_ms`.
+    /// Returns the earliest time after `after_ms` at which a check may start.
     pub(super) fn next_after(&self, seen_ms: Option<i64>) -> Option<i64> {
         let times = self.active.iter().flat_map(|active| [active.next_ms, active.beside_ms]);
         times.flatten().filter(|next| seen_ms.is_none_or(|seen| *next > seen)).min()

@@ -1,4 +1,4 @@
-//! One assignment in the schedule: its next slot, its waiting slot, and the queues that it is in.
+//! The scheduling state of one assignment: its next slot, waiting slot and queue membership.
 
 use super::{Assigned, Ticket};
 use crate::missed::{Missed, MissedReason};
@@ -13,15 +13,15 @@ pub(super) struct Waiting {
     pub(super) slot: i64,
     pub(super) due_ms: i64,
     pub(super) ticket: Ticket,
-    /// Whether the slot belongs to the queue that starts at a fixed pace.
+    /// Whether the slot belongs in the rate-limited queue for late slots.
     pub(super) late: bool,
-    /// Why the slot was found late. If it is missed later, it is for this reason.
+    /// Why the slot is late. Reported as the reason if the slot ends up being missed.
     pub(super) found_late: Option<MissedReason>,
-    /// When the slot is missed if it still waits.
+    /// The slot is missed if it hasn't started by this time.
     pub(super) until_ms: i64,
 }
 
-/// The queue of a waiting slot.
+/// The queue that a waiting slot is in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Queue {
     Ready,
@@ -31,53 +31,53 @@ pub(super) enum Queue {
 #[derive(Debug)]
 pub(super) struct Entry<C> {
     pub(super) assigned: Assigned<C>,
-    /// The first slot that has not been due yet.
+    /// The first slot that is not yet due.
     pub(super) next_slot: i64,
-    /// The last slot of this agent. `None` while the assignment is in the set.
+    /// The last slot that this agent runs, set once the assignment has been removed.
     pub(super) last_slot: Option<i64>,
     pub(super) waiting: Option<Waiting>,
-    /// Running checks of this assignment.
+    /// Number of running checks.
     pub(super) in_flight: usize,
-    /// When its newest check started.
+    /// Start time of the most recently started check.
     pub(super) started_boot_ms: i64,
     /// Whether the last check was slow.
     pub(super) slow: bool,
     /// Whether the last check failed.
     pub(super) failing: bool,
-    /// When that check started.
+    /// Start time of the check that determined `is_failing`.
     seen_boot_ms: i64,
-    /// Position of its target among those of the schedule.
+    /// Index of the target host in the schedule's target list.
     pub(super) target: usize,
-    /// Whether slots passed while the agent was stopped or had no valid set.
+    /// Whether slots elapsed while the agent was stopped or had no valid assignment set.
     pub(super) was_away: bool,
-    /// Its place in the line, which it keeps until a slot starts.
+    /// The entry's position in the ready queue, which it keeps until one of its slots starts.
     pub(super) place: Option<u64>,
     in_ready: bool,
     in_late: bool,
 }
 
 impl<C> Assigned<C> {
-    /// What identifies a sequence of slot numbers.
+    /// Returns the monitor ID and revision, which identify a sequence of slot numbers.
     pub(super) fn series(&self) -> (Uuid, u64) {
         (self.monitor, self.revision)
     }
 
-    /// Whether `other` numbers its slots in the same way.
+    /// Returns `true` if `other` uses the same slot numbering.
     pub(super) fn is_same_series(&self, other: &Self) -> bool {
         (self.series(), self.anchor_ms, self.interval_ms)
             == (other.series(), other.anchor_ms, other.interval_ms)
     }
 
-    /// The last slot of this agent if a set made at `issued_ms` gives the assignment to another
-    /// one.
+    /// Returns this agent's last slot, given that a set issued at `issued_ms` moves the assignment
+    /// to another agent.
     pub(super) fn last_before(&self, issued_ms: i64) -> i64 {
         self.slot_at(issued_ms.saturating_add(LEAD_MS.min(self.interval_ms)))
     }
 }
 
 impl<C> Entry<C> {
-    /// An assignment that was not in the last set. An earlier process reported everything up to
-    /// `resumed_ms`.
+    /// Creates an entry for a new assignment, skipping slots up to `resumed_ms`, which a previous
+    /// process already reported.
     pub(super) fn fresh(assigned: Assigned<C>, target: usize, resumed_ms: Option<i64>) -> Self {
         let resumed = resumed_ms.map(|through| assigned.slot_at(through) + 1);
         let next_slot = resumed.map_or(assigned.first_slot, |slot| slot.max(assigned.first_slot));
@@ -99,48 +99,51 @@ impl<C> Entry<C> {
         }
     }
 
-    /// The same assignment in a newer set.
+    /// Carries the entry over to a new set that still contains its assignment.
     pub(super) fn renewed(self, assigned: Assigned<C>, target: usize) -> Self {
-        // If the clock was set back, an assignment without any check may begin earlier.
+        // If no slot has been due yet, allow an earlier first slot, in case the clock was stepped
+        // back.
         let has_begun = self.next_slot > self.assigned.first_slot;
         let known = if has_begun { self.next_slot } else { i64::MIN };
         let next_slot = known.max(assigned.first_slot);
         Self { assigned, next_slot, last_slot: None, target, ..self.unqueued() }
     }
 
-    /// An assignment that is not in the newer set.
+    /// Sets the final slot of an assignment that is absent from the new set.
     pub(super) fn ending(self, issued_ms: i64) -> Self {
-        // The first set without the assignment decides about its end.
+        // If an earlier set already removed the assignment, keep the final slot from that set.
         let last = self.last_slot.unwrap_or_else(|| self.assigned.last_before(issued_ms));
         Self { last_slot: Some(last), ..self.unqueued() }
     }
 
-    /// Resets running checks and queues. The schedule adds them again.
+    /// Clears the in-flight count and queue flags, which the schedule then rebuilds.
     fn unqueued(self) -> Self {
         Self { in_flight: 0, in_ready: false, in_late: false, ..self }
     }
 
-    /// Whether it will never have another slot.
+    /// Returns `true` if the entry has no more slots to run.
     pub(super) fn is_over(&self) -> bool {
         self.waiting.is_none() && self.last_slot.is_some_and(|last| self.next_slot > last)
     }
 
-    /// Copies what is known about the target from the previous revision.
+    /// Copies the slow and failing flags from the previous revision's entry.
     pub(super) fn succeeds(mut self, old: &Self) -> Self {
         self.slow = old.slow;
         self.failing = old.failing;
         self
     }
 
-    /// If only the times of a revision changed, slots that `old` has opened must not run again.
+    /// Continues from `old` when only a revision's timing changed, so that no slot runs twice.
     pub(super) fn never_before(mut self, old: &Self) -> Self {
         self.place = old.place;
         self.next_slot = self.next_slot.max(old.next_slot);
         self.succeeds(old)
     }
 
-    /// When its next slot is due. After the last slot it is the time of the one that would follow,
-    /// when a slot that still waits is missed. Then `None`.
+    /// Returns when the next slot is due.
+    ///
+    /// A retired entry is due once more after its last slot, so that a slot that is still waiting
+    /// can be reported as missed. After that, this returns `None`.
     pub(super) fn next_due_ms(&self) -> Option<i64> {
         let goes_on = self.last_slot.is_none_or(|last| self.next_slot <= last.saturating_add(1));
         goes_on.then(|| self.assigned.due_ms(self.next_slot))
@@ -156,8 +159,8 @@ impl<C> Entry<C> {
         self.started_boot_ms = self.started_boot_ms.max(boot_ms);
     }
 
-    /// A check that started at `started_boot_ms` has ended. If two ran at once, the one that
-    /// started later decides whether the target fails.
+    /// Records a finished check. If two checks overlapped, the one that started later determines
+    /// `is_failing`.
     pub(super) fn has_ended(&mut self, started_boot_ms: i64, slow: bool, succeeded: Option<bool>) {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.slow = slow;
@@ -169,7 +172,7 @@ impl<C> Entry<C> {
         }
     }
 
-    /// Marks the entry as being in `queue`. Returns `false` if it was there already.
+    /// Marks the entry as being in `queue`. Returns `false` if it was already queued.
     pub(super) fn join_queue(&mut self, queue: Queue) -> bool {
         let standing = match queue {
             Queue::Ready => &mut self.in_ready,
@@ -178,8 +181,8 @@ impl<C> Entry<C> {
         !std::mem::replace(standing, true)
     }
 
-    /// Leaves `queue`, and returns the slot to start if one still waits. Otherwise the entry keeps
-    /// its place.
+    /// Marks the entry as removed from `queue`, and returns its waiting slot if that slot can
+    /// start. If not, the entry keeps its queue position.
     pub(super) fn leave(&mut self, queue: Queue) -> Option<Waiting> {
         match queue {
             Queue::Ready => self.in_ready = false,

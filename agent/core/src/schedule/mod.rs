@@ -1,27 +1,27 @@
-//! Step 3 of ARCHITECTURE.md, the check: when each slot starts.
+//! Decides when each check starts (step 3 in `ARCHITECTURE.md`).
 //!
-//! Slot k of an assignment is due at anchor + k × interval, in control-plane time. The agent either
-//! starts each of its slots exactly once, or reports it as missed exactly once:
+//! A *slot* is one scheduled run of a monitor. Slot `k` is due at `anchor + k * interval`, in
+//! control plane time. Every slot is either started or reported as missed, exactly once:
 //!
-//! - A slot may wait until the next one is due, but at most [`HOLD_MS`]. Then it is missed. So a
-//!   monitor has at most one running and one waiting slot.
-//! - A slot waits in a line if it cannot start at once: the monitor's last check still runs, or the
-//!   limits of `admission.rs` are reached. If a newer slot replaces it, it takes over the place. So
-//!   under overload every monitor gets its turn.
-//! - A slot that is found late waits in a queue of its own, which starts at a fixed pace. That
-//!   happens when the host slept, a clock was set, or the agent was stopped. Monitors with the
-//!   longest time to their next slot come first, so that a daily check is not skipped.
-//! - Assignments that stay in a new set keep their times. One that leaves it, or has a new
-//!   revision, ends before the first slot of its successor.
-//! - Confirmation checks go before slots, see `burst.rs`.
+//! - A slot can wait until the next slot is due, up to [`MAX_SLOT_WAIT_MS`], after which it is
+//!   missed. A monitor therefore has at most one running and one waiting slot.
+//! - A slot is queued if the monitor's previous check is still running, or a limit in
+//!   `admission.rs` is reached. A newer slot inherits its predecessor's queue position, so no
+//!   monitor starves under overload.
+//! - Slots that are late because of a suspend, clock step or agent downtime go into a separate,
+//!   rate-limited queue. Monitors whose next slot is furthest away go first, so that a daily check
+//!   is not skipped.
+//! - When the assignment set changes, unchanged assignments keep their timing. A removed or revised
+//!   assignment runs until its successor's first slot.
+//! - Confirmation checks take priority over slots. See `confirmation.rs`.
 //!
 //! Call [`Schedule::handle_timeout`] at [`Schedule::next_wakeup`], then drain
-//! [`Schedule::poll_effect`]. Each such call is a turn. The next turn may begin when every started
-//! check has run. If the schedule [is held](Schedule::is_held) then, first report how long that
-//! took ([`Schedule::handle_turn`]).
+//! [`Schedule::poll_effect`]. Each such call is a *tick*. The next tick may start once every
+//! spawned check has been polled. If the schedule [is throttled](Schedule::is_throttled) at that
+//! point, first report how long that took with [`Schedule::record_tick_duration`].
 //!
-//! `now` may step in both directions. If control-plane time is set back by more than [`JUMP_MS`],
-//! slots of that time run again, so that monitoring does not pause.
+//! `now` may jump in either direction. If control plane time moves back by more than
+//! [`CLOCK_JUMP_THRESHOLD_MS`], the affected slots run again, so that monitoring does not pause.
 
 mod admission;
 mod burst;
@@ -47,7 +47,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
 use std::sync::Arc;
 use uuid::Uuid;
 
-/// A monitor's revision. Its slots have one sequence of numbers.
+/// A monitor ID and revision, which together identify one sequence of slot numbers.
 type Series = (Uuid, u64);
 
 #[derive(Debug)]
@@ -56,47 +56,48 @@ struct Running {
     revision: u64,
     slot: i64,
     due_ms: i64,
-    /// The confirmation check that this is. It has no slot.
+    /// Set if this is a confirmation check, which does not own a slot.
     burst: Option<BurstCheck>,
     started_boot_ms: i64,
-    /// Whether it uses a place of the slow share.
+    /// Whether the check counts against the quota for slow monitors.
     slow: bool,
     host: Arc<str>,
-    /// Position of its target, if the set still has it.
+    /// Index of the check's target, or `None` if the target is no longer assigned.
     target: Option<usize>,
-    /// Whether it started before a [`Schedule::reset`], so that its slot number is invalid.
+    /// Whether the check started before a [`Schedule::reset`], which invalidates its slot number.
     outdated: bool,
-    /// Position of its monitor's entry, if the set still has it.
+    /// Index of the monitor's entry, or `None` if the monitor is no longer assigned.
     entry: Option<usize>,
 }
 
-/// See the documentation of this module.
+/// A state machine that decides when to start each check. See the module documentation.
 #[derive(Debug)]
 pub struct Schedule<C> {
     entries: Vec<Entry<C>>,
-    /// (due, entry) of the next slot of each entry.
+    /// Min-heap of `(due time, entry index)` for each entry's next slot.
     heap: BinaryHeap<Reverse<(i64, usize)>>,
     admission: Admission,
-    /// Late entries, by the due time of their next slot, the latest first.
+    /// Entries with a late slot, ordered so that the entry whose next slot is furthest away comes
+    /// first.
     late: BTreeSet<(Reverse<i64>, usize)>,
     /// When the next late slot may start.
     late_next_ms: i64,
-    /// The time between late slots of monitors with long intervals.
+    /// Delay between starting late slots of infrequent monitors.
     late_pace_ms: i64,
-    /// (end of its wait, entry, ticket) of each opened slot, in order. Slots that no longer wait
-    /// are removed when they reach the front.
+    /// `(deadline, entry index, ticket)` of each waiting slot, in deadline order. Slots that are no
+    /// longer waiting are removed lazily from the front.
     holds: VecDeque<(i64, usize, Ticket)>,
     running: BTreeMap<Ticket, Running>,
     bursts: Bursts,
-    /// Whether a confirmation check waits only for the next turn.
+    /// Whether a confirmation check is blocked only by the per-tick start limit.
     burst_held: bool,
-    /// (due, ticket) of each due slot that is neither finished nor missed.
+    /// `(due time, ticket)` of each due slot that has neither finished nor been missed.
     open: BTreeSet<(i64, Ticket)>,
     effects: VecDeque<Effect<C>>,
     resume: Resume,
     next_ticket: u64,
     last_look_ms: Option<i64>,
-    /// Slots up to this time have been opened.
+    /// All slots due up to this time have been started, queued or reported as missed.
     frontier_ms: Option<i64>,
     expires_boot_ms: i64,
     idle: bool,
@@ -104,7 +105,7 @@ pub struct Schedule<C> {
 }
 
 impl<C: Clone> Schedule<C> {
-    /// An idle schedule.
+    /// Creates a schedule with no assignments.
     pub fn new(caps: Caps, resume: Resume) -> Self {
         Self {
             entries: Vec::new(),
@@ -129,7 +130,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Opens all due slots, and starts those that may start.
+    /// Queues all slots that have become due, and starts as many as the limits allow.
     pub fn handle_timeout(&mut self, now: Now) {
         let jumped = self.last_look_ms.is_some_and(|last| now.control_ms - last > JUMP_MS);
         self.last_look_ms = Some(now.control_ms);
@@ -142,44 +143,48 @@ impl<C: Clone> Schedule<C> {
         if self.idle || self.stopped {
             return;
         }
+
         if jumped {
-            // Slots that waited during a jump get their waiting time again.
+            // Extend the deadlines of waiting slots, so that the jump doesn't make them expire.
             self.hold_again((now.control_ms.saturating_add(HOLD_MS), i64::MAX));
         }
         let reason = if jumped { MissedReason::Suspend } else { MissedReason::Overload };
         self.open_due(now.control_ms, reason);
         self.frontier_ms = self.frontier_ms.max(Some(now.control_ms));
+
         self.admission.next_turn();
         self.release(now);
         self.give_up(now.control_ms);
     }
 
-    /// Takes an order for confirmation checks. The caller has verified its signature.
+    /// Accepts an order for confirmation checks. The caller must have verified its signature.
     pub fn handle_burst(&mut self, burst: Burst, now: Now) -> Result<(), BurstRefusal> {
         let holds = |entry: &Entry<C>| {
             let held = entry.last_slot.is_none();
             held && entry.assigned.series() == (burst.monitor, burst.revision)
         };
         let works = !self.idle && !self.stopped;
-        let entry = self.entries.iter().position(holds).filter(|_| works);
+        let entry = if works { self.entries.iter().position(holds) } else { None };
         self.bursts.take(burst, entry, now.control_ms)?;
         self.release(now);
         Ok(())
     }
 
-    /// Reports how long it took until all started checks ran. Call it while [`Self::is_held`],
-    /// before [`Self::handle_timeout`].
+    /// Reports how long it took for all spawned checks to be polled. Call this before
+    /// [`Self::handle_timeout`] whenever [`Self::is_throttled`] returns `true`.
     pub fn handle_turn(&mut self, took_us: i64) {
         self.admission.note_turn(took_us);
     }
 
-    /// Whether checks wait only for the next turn.
+    /// Returns `true` if checks are blocked only by the per-tick start limit.
     pub fn is_held(&self) -> bool {
         self.burst_held || self.admission.is_held()
     }
 
-    /// Whether somebody waits for this outcome: it answers a confirmation check, or differs from
-    /// the monitor's last one. Call it before [`Self::handle_finished`].
+    /// Returns `true` if the result should be sent promptly, because it is from a confirmation
+    /// check or differs from the monitor's previous result.
+    ///
+    /// Must be called before [`Self::handle_finished`].
     pub fn is_news(&self, ticket: Ticket, outcome: Outcome) -> bool {
         self.running.get(&ticket).is_some_and(|running| {
             let entry = running.entry.and_then(|position| self.entries.get(position));
@@ -187,12 +192,12 @@ impl<C: Clone> Schedule<C> {
         })
     }
 
-    /// A check has finished, and its row is in the next batch.
+    /// Records that a check has finished. Its row must already have been added to the next batch.
     pub fn handle_finished(&mut self, ticket: Ticket, outcome: Outcome, now: Now) {
         self.finish(ticket, Some(is_success(outcome)), now);
     }
 
-    /// `succeeded` is `None` if the result is not reported.
+    /// Releases a check's capacity. `succeeded` is `None` if the check was abandoned.
     fn finish(&mut self, ticket: Ticket, succeeded: Option<bool>, now: Now) {
         let Some(running) = self.running.remove(&ticket) else { return };
         match running.burst {
@@ -201,6 +206,7 @@ impl<C: Clone> Schedule<C> {
                 self.open.remove(&(running.due_ms, ticket));
             }
         }
+
         self.admission.ended(running.target, running.slow);
         if let Some(position) = running.entry {
             let slow = now.boot_ms.saturating_sub(running.started_boot_ms) >= SLOW_MS;
@@ -212,7 +218,8 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// A started check will have no row. If it has a slot, the slot is missed.
+    /// Records that a started check will produce no result, and reports its slot (if any) as
+    /// missed.
     pub fn handle_abandoned(&mut self, ticket: Ticket, reason: MissedReason, now: Now) {
         let owns_slot = |running: &&Running| !running.outdated && running.burst.is_none();
         if let Some(running) = self.running.get(&ticket).filter(owns_slot) {
@@ -222,7 +229,7 @@ impl<C: Clone> Schedule<C> {
         self.finish(ticket, None, now);
     }
 
-    /// Starts no more checks. Running ones may finish.
+    /// Stops starting new checks. Checks that are already running may still finish.
     pub fn stop(&mut self) {
         if !self.stopped {
             self.go_idle();
@@ -230,14 +237,15 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Forgets all assignments without reporting their slots. Call it when another clock replaces
-    /// the one that dated them. Running checks may finish.
+    /// Discards all assignments without reporting their slots as missed. Call this when switching
+    /// to a different time source. Running checks may still finish.
     pub fn reset(&mut self, resume: Resume) {
         let running = std::mem::take(&mut self.running);
         let mut bursts = std::mem::take(&mut self.bursts);
         bursts.end_all();
         let ticket = self.next_ticket;
         let stopped = self.stopped;
+
         *self = Self::new(self.admission.caps(), resume);
         self.next_ticket = ticket;
         self.stopped = stopped;
@@ -256,7 +264,7 @@ impl<C: Clone> Schedule<C> {
         self.effects.pop_front()
     }
 
-    /// When to call [`Self::handle_timeout`] next, in control-plane time.
+    /// Returns the control plane time at which [`Self::handle_timeout`] should next be called.
     pub fn next_wakeup(&self) -> Option<i64> {
         if self.idle || self.stopped {
             return None;
@@ -265,30 +273,31 @@ impl<C: Clone> Schedule<C> {
         let hold = self.holds.front().map(|(until_ms, _, _)| *until_ms);
         let paced = !self.late.is_empty() && self.admission.has_room();
         let late = paced.then_some(self.late_next_ms);
-        // A confirmation check that could have started before waits for another check to end.
+        // Confirmation checks that were already due need no timer: they start when another check
+        // finishes.
         let burst = self.bursts.next_after(self.last_look_ms);
         [due, hold, late, burst].into_iter().flatten().min()
     }
 
-    /// The latest time up to `now_ms` for which every due slot is finished or reported as missed.
-    /// `None` before the first set.
+    /// Returns the latest time, up to `now_ms`, through which every due slot has finished or been
+    /// reported as missed. Returns `None` until the first assignment set is applied.
     pub fn complete_through(&self, now_ms: i64) -> Option<i64> {
         let frontier = self.frontier_ms?.min(now_ms);
         let held_back = self.open.first().map(|(due_ms, _)| due_ms.saturating_sub(1));
         Some(held_back.map_or(frontier, |held| held.min(frontier)))
     }
 
-    /// Tickets of the running checks.
+    /// Returns the tickets of all running checks.
     pub fn in_flight(&self) -> impl ExactSizeIterator<Item = Ticket> + '_ {
         self.running.keys().copied()
     }
 
-    /// Whether there is no valid set.
+    /// Returns `true` if there is no valid assignment set.
     pub fn is_idle(&self) -> bool {
         self.idle
     }
 
-    /// Number of assignments in the set.
+    /// Returns the number of assignments in the current set.
     pub fn assignments(&self) -> usize {
         self.entries.iter().filter(|entry| entry.last_slot.is_none()).count()
     }
@@ -323,7 +332,8 @@ impl<C: Clone> Schedule<C> {
         self.launch(position, ticket, (slot, due_ms), None, now);
     }
 
-    /// Starts confirmation checks within the limits, before any slot.
+    /// Starts any due confirmation checks that the limits allow. They take priority over scheduled
+    /// slots.
     fn release_bursts(&mut self, now: Now) {
         self.burst_held = false;
         self.bursts.end_expired(now.control_ms);
@@ -333,7 +343,7 @@ impl<C: Clone> Schedule<C> {
             if !active.is_due(now.control_ms) || entry.in_flight >= MONITOR_IN_FLIGHT {
                 continue;
             }
-            // A second check starts beside a running one only if that seems to hang.
+            // Only overlap with a running check if that check appears to be hanging.
             let ran_ms = now.boot_ms.saturating_sub(entry.started_boot_ms);
             if entry.in_flight > 0 && self.bursts.is_too_soon(place, ran_ms, now.control_ms) {
                 continue;
@@ -371,6 +381,7 @@ impl<C: Clone> Schedule<C> {
         let check = entry.assigned.check.clone();
         let (target, slow) = (entry.target, entry.slow);
         self.admission.started(target, slow);
+
         let running = Running {
             monitor,
             revision,

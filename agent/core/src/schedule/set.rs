@@ -1,18 +1,20 @@
-//! Applies a new set, or a clock that was set back, to the schedule.
+//! Updates the schedule for a new assignment set or a backward clock step.
 
 use super::{Assigned, Effect, Entry, MissedReason, Now, Resume, Schedule, Series};
 use crate::limits::{HOLD_MS, JUMP_MS};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The hosts that a set's monitors check, with their positions.
+/// Maps each target host in an assignment set to its index.
 type Targets = BTreeMap<Arc<str>, usize>;
 
 impl<C: Clone> Schedule<C> {
-    /// Applies a new set, made at `issued_ms` (control-plane time) and valid until
-    /// `expires_boot_ms`. An assignment with the same revision, anchor and interval keeps its
-    /// place. One that is not in the set goes on up to the first slot of its successor, and so does
-    /// the previous revision of a monitor. That slot follows from `issued_ms`.
+    /// Applies an assignment set that was issued at `issued_ms` (control plane time) and is valid
+    /// until `expires_boot_ms`.
+    ///
+    /// Assignments with the same revision, anchor and interval keep their queue position. Removed
+    /// assignments and superseded revisions keep running until their successor's first slot, which
+    /// is derived from `issued_ms`.
     pub fn replace(
         &mut self,
         set: Vec<Assigned<C>>,
@@ -26,6 +28,7 @@ impl<C: Clone> Schedule<C> {
         let was_idle = std::mem::replace(&mut self.idle, false);
         self.expires_boot_ms = expires_boot_ms;
         self.resume.end_by(now.control_ms);
+
         let mut old: BTreeMap<Series, Entry<C>> = BTreeMap::new();
         for mut entry in self.entries.drain(..) {
             entry.was_away |= was_idle;
@@ -34,6 +37,7 @@ impl<C: Clone> Schedule<C> {
         self.entries.reserve_exact(set.len());
         self.heap.clear();
         self.late.clear();
+
         let mut targets = Targets::new();
         let mut held = BTreeSet::new();
         for assigned in set {
@@ -42,11 +46,12 @@ impl<C: Clone> Schedule<C> {
                 self.entries.push(entry);
             }
         }
+
         for entry in old.into_values() {
             let mut entry = entry.ending(issued_ms);
             entry.target = number(&mut targets, &entry.assigned.target);
             let last_slot = entry.last_slot.unwrap_or(i64::MAX);
-            // Slots after the end belong to another agent or revision.
+            // Slots after `last_slot` belong to another agent or revision.
             if let Some(waiting) = entry.waiting.take_if(|waiting| waiting.slot > last_slot) {
                 self.open.remove(&(waiting.due_ms, waiting.ticket));
             }
@@ -54,12 +59,14 @@ impl<C: Clone> Schedule<C> {
                 self.entries.push(entry);
             }
         }
+
         self.find_again(&targets);
         self.hold_again((i64::MIN, i64::MAX));
         self.handle_timeout(now);
     }
 
-    /// Makes the entry of an assignment in the new set.
+    /// Builds the entry for an assignment in the new set, reusing state from `old_entries` where
+    /// possible.
     fn taken(
         &mut self,
         assigned: Assigned<C>,
@@ -71,7 +78,8 @@ impl<C: Clone> Schedule<C> {
         let target = number(targets, &assigned.target);
         match old.remove(&series) {
             Some(entry) if entry.assigned.is_same_series(&assigned) => {
-                // The assignment returned before it had ended.
+                // The assignment may have been removed and re-added before its last slot. Report
+                // any skipped slots.
                 let last = entry.last_slot.map(|last| last.min(assigned.first_slot - 1));
                 if let Some(last) = last.filter(|last| entry.next_slot <= *last) {
                     let missed = entry.missed(entry.next_slot, last, MissedReason::Stopped);
@@ -104,13 +112,14 @@ impl<C: Clone> Schedule<C> {
         Entry::fresh(assigned, target, self.resume.complete_through_ms)
     }
 
-    /// Updates everything that refers to an entry or a target by its position.
+    /// Rebuilds all state that refers to entries or targets by index.
     fn find_again(&mut self, targets: &Targets) {
         let mut positions = BTreeMap::new();
         for position in 0..self.entries.len() {
             positions.insert(self.entries[position].assigned.series(), position);
             self.expect(position);
         }
+
         self.admission.clear(targets.len());
         for running in self.running.values_mut() {
             running.entry = positions.get(&(running.monitor, running.revision)).copied();
@@ -122,6 +131,7 @@ impl<C: Clone> Schedule<C> {
                 self.admission.adopt(target);
             }
         }
+
         let entries = &self.entries;
         self.bursts.renew(|monitor, revision| {
             let position = *positions.get(&(monitor, revision))?;
@@ -130,15 +140,17 @@ impl<C: Clone> Schedule<C> {
         (0..self.entries.len()).for_each(|position| self.enqueue(position));
     }
 
-    /// Control-plane time was set back to `now`. Slots that were reported for the time after `now`
-    /// run again: the control plane keeps the first result, and monitoring does not pause.
+    /// Handles control plane time stepping back to `now_ms`.
+    ///
+    /// Slots after `now_ms` run again even if they were already reported, so that monitoring does
+    /// not pause. The control plane keeps the first result for each slot.
     pub(super) fn step_back(&mut self, now_ms: i64) {
         for position in 0..self.entries.len() {
             let entry = &mut self.entries[position];
             let latest = entry.assigned.slot_at(now_ms);
             let next = entry.next_slot.min(latest.saturating_add(1));
             entry.next_slot = next.max(entry.assigned.first_slot);
-            // The successor can begin earlier too.
+            // End a retired assignment earlier, because its successor can now start earlier too.
             entry.last_slot = entry.last_slot.map(|last| last.min(latest));
             if let Some(waiting) = entry.waiting.take_if(|waiting| waiting.slot > latest) {
                 self.open.remove(&(waiting.due_ms, waiting.ticket));
@@ -146,6 +158,7 @@ impl<C: Clone> Schedule<C> {
             let series = entry.assigned.series();
             self.resume.forget_after(series, latest);
         }
+
         self.resume.end_by(now_ms);
         self.frontier_ms = Some(now_ms);
         self.heap.clear();
@@ -160,12 +173,13 @@ fn number(targets: &mut Targets, host: &Arc<str>) -> usize {
 }
 
 impl Resume {
-    /// Ignores reports for the time after `now_ms`, which come from before the clock was set back.
+    /// Discards progress beyond `now_ms`, which must have been recorded before a backward clock
+    /// step.
     fn end_by(&mut self, now_ms: i64) {
         self.complete_through_ms = self.complete_through_ms.map(|through| through.min(now_ms));
     }
 
-    /// Forgets that slots of a series after `slot` were sealed.
+    /// Removes a series' slots after `slot` from the set of already reported slots.
     fn forget_after(&mut self, (monitor, revision): Series, slot: i64) {
         let after = (monitor, revision, slot.saturating_add(1))..=(monitor, revision, i64::MAX);
         let ahead: Vec<_> = self.sealed.range(after).copied().collect();

@@ -6,25 +6,25 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use uuid::Uuid;
 
-/// A monitor that this agent checks. `check` is what the caller needs to run it.
+/// A monitor assigned to this agent. `check` is the caller's data for running the check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assigned<C> {
     pub monitor: Uuid,
     pub revision: u64,
     pub anchor_ms: i64,
-    /// Milliseconds, at least 1.
+    /// Time between slots. At least 1 ms.
     pub interval_ms: i64,
     /// The first slot this agent owns.
     pub first_slot: i64,
-    /// When the first slot is due, if that is later than its beginning.
+    /// Overrides the due time of the first slot, to start it partway through its interval.
     pub first_due_ms: Option<i64>,
-    /// The host to check. Monitors of the same host share a limit.
+    /// The host to check. Monitors with the same host share a concurrency limit.
     pub target: Arc<str>,
     pub check: C,
 }
 
 impl<C> Assigned<C> {
-    /// When `slot` is due, control-plane time.
+    /// Returns the control plane time at which `slot` is due.
     pub fn due_ms(&self, slot: i64) -> i64 {
         let begins = self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms.max(1)));
         let ends = begins.saturating_add(self.interval_ms);
@@ -32,27 +32,28 @@ impl<C> Assigned<C> {
         first.unwrap_or(begins)
     }
 
-    /// The newest slot that is due at `control_ms`.
+    /// Returns the latest slot that is due at `control_ms`.
     pub fn slot_at(&self, control_ms: i64) -> i64 {
         let slot = control_ms.saturating_sub(self.anchor_ms).div_euclid(self.interval_ms.max(1));
         if self.due_ms(slot) > control_ms { slot.saturating_sub(1) } else { slot }
     }
 }
 
-/// Both clocks at one moment.
+/// The current time on both the control plane's clock and the boot clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Now {
     pub control_ms: i64,
     pub boot_ms: i64,
 }
 
-/// What an earlier process has reported. Anything later than the current time is ignored, because
-/// then the clock was set back.
+/// The slots that a previous process already reported. Slots in the future are ignored, because
+/// they imply that the clock was stepped back.
 #[derive(Debug, Clone, Default)]
 pub struct Resume {
-    /// Slots up to this time are sealed or reported as missed.
+    /// All slots up to this time have a spooled result or were reported as missed.
     pub complete_through_ms: Option<i64>,
-    /// Later slots that are sealed too.
+    /// Slots after `complete_through_ms` that are also in a sealed batch, as
+    /// `(monitor, revision, slot)`.
     pub sealed: BTreeSet<(Uuid, u64, i64)>,
 }
 
@@ -60,21 +61,21 @@ pub struct Resume {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub(super) u64);
 
-/// A check to start, of a slot or of a burst.
+/// A scheduled check or confirmation check that should start now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Due<C> {
     pub ticket: Ticket,
     pub monitor: Uuid,
     pub revision: u64,
-    /// For a confirmation check, the newest slot that is due.
+    /// The slot number. A confirmation check uses the latest slot that is due.
     pub slot: i64,
-    /// For a confirmation check, the current time.
+    /// When the check was due. A confirmation check uses its start time.
     pub due_ms: i64,
     pub burst: Option<BurstCheck>,
     pub check: C,
 }
 
-/// What the caller must do.
+/// An action for the caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect<C> {
     Start(Due<C>),

@@ -1,4 +1,4 @@
-//! Due slots: opens them, lets them wait, and gives up on those that wait too long.
+//! Queues slots as they become due, and expires those that wait too long.
 
 use super::{Entry, MissedReason, Queue, Schedule, Waiting};
 use crate::limits::{HOLD_MS, LATE_MS, LATE_PER_SECOND, LATE_WITHIN_MS, PATIENT_MS};
@@ -6,11 +6,11 @@ use crate::missed::Missed;
 use crate::schedule::Effect;
 use std::cmp::Reverse;
 
-/// The time between late slots. Unused time does not add up beyond it.
+/// Default delay between starting late slots. Idle time earns at most this much credit.
 const PACE_MS: i64 = 1_000 / LATE_PER_SECOND;
 
 impl<C: Clone> Schedule<C> {
-    /// Opens all due slots. `reason` says why older ones were skipped.
+    /// Queues every slot that is due. Skipped slots are reported as missed with `reason`.
     pub(super) fn open_due(&mut self, now_ms: i64, reason: MissedReason) {
         let late = self.late.len();
         while let Some(&Reverse((due_ms, position))) = self.heap.peek() {
@@ -20,6 +20,7 @@ impl<C: Clone> Schedule<C> {
             self.heap.pop();
             self.open_slots(position, now_ms, reason);
         }
+
         if self.late.len() > late {
             let patient = self.late.iter().take_while(|(due, _)| is_patient(*due, now_ms)).count();
             let most = i64::try_from(patient).unwrap_or(i64::MAX).max(1);
@@ -27,7 +28,8 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Opens the slots of one entry up to `now`. The newest one waits, and older ones are missed.
+    /// Advances one entry to `now_ms`, queueing its latest due slot and reporting older slots as
+    /// missed.
     fn open_slots(&mut self, position: usize, now_ms: i64, reason: MissedReason) {
         self.close(position, reason);
         let entry = &mut self.entries[position];
@@ -38,11 +40,13 @@ impl<C: Clone> Schedule<C> {
         let last = entry.last_slot.unwrap_or(i64::MAX);
         self.miss_range(position, first, last.min(latest - 1), reason);
         self.expect(position);
+
         let entry = &self.entries[position];
         let key = (entry.assigned.monitor, entry.assigned.revision, latest);
         if latest > last || self.resume.sealed.remove(&key) {
             return;
         }
+
         let due_ms = entry.assigned.due_ms(latest);
         let ticket = self.ticket();
         let late = now_ms.saturating_sub(due_ms) > LATE_MS;
@@ -55,18 +59,19 @@ impl<C: Clone> Schedule<C> {
         self.enqueue(position);
     }
 
-    /// Schedules the entry for the due time of its next slot.
+    /// Schedules a wakeup for the entry's next slot.
     pub(super) fn expect(&mut self, position: usize) {
         if let Some(due_ms) = self.entries[position].next_due_ms() {
             self.heap.push(Reverse((due_ms, position)));
         }
     }
 
-    /// Reports `first..=last` as missed, without the slots that an earlier process has sealed.
+    /// Reports `first..=last` as missed, except for slots that a previous process already reported.
     fn miss_range(&mut self, position: usize, mut first: i64, last: i64, reason: MissedReason) {
         if first > last {
             return;
         }
+
         let assigned = &self.entries[position].assigned;
         let key = |slot| (assigned.monitor, assigned.revision, slot);
         let sealed: Vec<_> = self.resume.sealed.range(key(first)..=key(last)).copied().collect();
@@ -84,7 +89,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Reports the waiting slot of the entry at `position` as missed, if there is one.
+    /// Removes the entry's waiting slot, if any, and reports it as missed.
     pub(super) fn close(&mut self, position: usize, reason: MissedReason) {
         if let Some(waiting) = self.entries[position].waiting.take() {
             let missed = self.missed(&self.entries[position], waiting, reason);
@@ -93,7 +98,8 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// The report about a slot that waited.
+    /// Builds the missed range for a waiting slot. If the slot was late, the original cause
+    /// overrides `reason`.
     pub(super) fn missed(
         &self,
         entry: &Entry<C>,
@@ -103,8 +109,8 @@ impl<C: Clone> Schedule<C> {
         entry.missed(waiting.slot, waiting.slot, waiting.found_late.unwrap_or(reason))
     }
 
-    /// Gives up on slots that have waited too long. Their entries keep their places for the next
-    /// slot.
+    /// Reports slots that are past their deadline as missed. Their entries keep their queue
+    /// positions for the next slot.
     pub(super) fn give_up(&mut self, now_ms: i64) {
         while let Some(&(until_ms, position, ticket)) = self.holds.front() {
             let waits = self.entries[position].waiting.is_some_and(|it| it.ticket == ticket);
@@ -118,7 +124,7 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Limits the waiting time of each waiting slot to this range, and sorts them again.
+    /// Clamps every waiting slot's deadline to the given range, and rebuilds the deadline queue.
     pub(super) fn hold_again(&mut self, (least_ms, most_ms): (i64, i64)) {
         let mut holds = Vec::new();
         for (position, entry) in self.entries.iter_mut().enumerate() {
@@ -131,13 +137,17 @@ impl<C: Clone> Schedule<C> {
         self.holds = holds.into();
     }
 
-    /// Adds an entry with a waiting slot to the right queue.
+    /// Adds an entry to the ready or late queue, if it has a waiting slot and no running check.
     pub(super) fn enqueue(&mut self, position: usize) {
         let entry = &mut self.entries[position];
-        let Some(waiting) = entry.waiting.filter(|_| entry.in_flight == 0) else { return };
+        let Some(waiting) = entry.waiting else { return };
+        if entry.in_flight > 0 {
+            return;
+        }
+
         if waiting.late {
             if entry.join_queue(Queue::Late) {
-                // The entry with the longest time to its next slot comes first.
+                // Prioritise the entry whose next slot is furthest away.
                 let next_ms = entry.assigned.due_ms(entry.next_slot);
                 self.late.insert((Reverse(next_ms), position));
             }
@@ -146,10 +156,10 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Moves late slots to the line of the others, at their pace.
+    /// Moves late slots to the ready queue, subject to the rate limit.
     pub(super) fn admit_late(&mut self, now_ms: i64) {
-        // The clock may have stopped or been set: the pace allows no backlog of starts and no long
-        // wait.
+        // Clamp the next start time, so that a suspend or clock step causes neither a burst of
+        // starts nor a long wait.
         self.late_next_ms = self.late_next_ms.clamp(now_ms - PACE_MS, now_ms + PACE_MS);
         while self.admission.has_room() && self.late_next_ms <= now_ms {
             let Some((next_ms, position)) = self.late.pop_first() else { break };
@@ -164,7 +174,8 @@ impl<C: Clone> Schedule<C> {
     }
 }
 
-/// Whether the monitor's next slot is so far away that this one should not be skipped.
+/// Returns `true` if the monitor's next slot is so far away that its late slot shouldn't be
+/// skipped.
 fn is_patient(Reverse(next_ms): Reverse<i64>, now_ms: i64) -> bool {
     next_ms.saturating_sub(now_ms) > PATIENT_MS
 }

@@ -1,29 +1,29 @@
-//! Finds possible secrets in a request's body, in any language.
+//! Finds potential secrets in a request body of any format.
 //!
-//! A server may repeat single values of a request, and there is no complete list of formats and
-//! names for passwords. So these parts of a body count as secrets if they are long enough: every
-//! string of JSON, every value of a form, and every run between marks in any text. Values with a
-//! telling name, such as `password`, count at any length. Another format needs code only if a
-//! server writes its values differently.
+//! A server may echo individual request values, and no list of formats or password field names
+//! could be complete. Every JSON string, form value and delimited token is therefore treated as a
+//! secret if it is long enough. Values with a sensitive name, such as `password`, are included at
+//! any length. A new format only needs special handling if servers would echo its values in a
+//! different encoding.
 
 use super::gather::{Found, tells};
 
-/// Bytes of the shortest part that counts as a secret without a telling name. Shorter parts are
-/// words such as `user` or `true`, without which answers would be unreadable.
+/// Minimum length for a value without a sensitive name to be treated as a secret. Redacting shorter
+/// words, such as `user` or `true`, would make responses unreadable.
 const PART_BYTES: usize = 6;
-/// Characters around a value in most languages, besides white space and [`QUOTES`].
+/// Characters that delimit values in most formats, in addition to whitespace and [`QUOTES`].
 const MARKS: &[char] = &[':', '=', '<', '>', '&', ',', ';', '(', ')', '{', '}', '[', ']'];
 const QUOTES: &[char] = &['"', '\'', '`'];
 
 impl Found {
-    /// Adds the whole body, its parts, and values with telling names.
+    /// Adds the whole body, its tokens, and any values with sensitive names.
     pub(super) fn body(&mut self, body: &str) {
         self.text(body);
         self.parts(body);
         if self.documents(body).is_err() {
             for (name, value) in url::form_urlencoded::parse(body.as_bytes()) {
                 self.value(tells(&name), &value);
-                // The value may hold another language.
+                // The value may embed another format, such as JSON.
                 self.parts(&value);
             }
             body.lines().for_each(|line| self.setting(line));
@@ -43,7 +43,7 @@ impl Found {
         match json {
             serde_json::Value::String(text) => {
                 self.value(named, text);
-                // The value may hold another language.
+                // The string may embed another format, such as GraphQL.
                 self.parts(text);
             }
             serde_json::Value::Number(number) if named => self.text(&number.to_string()),
@@ -57,7 +57,8 @@ impl Found {
         }
     }
 
-    /// Adds the value of `name: value`, as in YAML and configuration files.
+    /// Adds the value of a `name: value` or `name=value` pair, as found in YAML and configuration
+    /// files.
     pub(super) fn setting(&mut self, line: &str) {
         if let Some((name, value)) = line.split_once([':', '=']) {
             let value = value.trim();
@@ -66,15 +67,15 @@ impl Found {
         }
     }
 
-    /// Adds a value if it is long enough, or if its name says that it is a secret (`named`).
+    /// Adds a value if it has a sensitive name or is long enough to be a secret.
     fn value(&mut self, named: bool, value: &str) {
         if named || value.len() >= PART_BYTES {
             self.text(value);
         }
     }
 
-    /// Adds the parts of `text`: between quotes (with spaces), between spaces (with marks), and
-    /// between marks.
+    /// Splits `text` into quoted strings, whitespace-separated words and delimited tokens, and adds
+    /// each.
     pub(super) fn parts(&mut self, text: &str) {
         for quote in QUOTES {
             text.split(*quote).skip(1).step_by(2).for_each(|run| self.value(false, run));
@@ -83,13 +84,13 @@ impl Found {
             self.value(false, word);
             for run in word.split(MARKS) {
                 self.value(false, run);
-                // A backslash may come before a quote of a nested language.
+                // Also split on backslashes, which escape quotes in nested formats.
                 run.split('\\').for_each(|run| self.value(false, run));
             }
         }
     }
 
-    /// Adds texts after tags, and values of attributes, of XML.
+    /// Adds XML text content and attribute values.
     fn markup(&mut self, body: &str) {
         let mut named = false;
         for tag in body.split('<').skip(1) {
@@ -102,7 +103,7 @@ impl Found {
             named = tells(name);
             self.value(named, text.trim());
             self.value(named, &unescaped(text.trim()));
-            // In `name="value"`, every second piece between quotes is a value.
+            // After splitting on quotes, the odd-numbered pieces are attribute values.
             let mut before = "";
             for (at, piece) in tag.split(['"', '\'']).enumerate() {
                 if at % 2 == 1 {
@@ -116,7 +117,7 @@ impl Found {
     }
 }
 
-/// Decodes XML's own escapes.
+/// Decodes the five predefined XML entities.
 fn unescaped(text: &str) -> String {
     text.replace("&lt;", "<")
         .replace("&gt;", ">")

@@ -1,7 +1,7 @@
-//! Finds everything in a monitor that may be a secret.
+//! Collects potential secrets from a monitor's configuration.
 //!
-//! Values that cannot be secrets, such as that of `Accept`, are omitted, so that messages stay
-//! readable. In doubt, a value counts as a secret.
+//! Values that can't be secret, such as the `Accept` header, are skipped so that messages stay
+//! readable. When in doubt, a value is treated as a secret.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -11,7 +11,7 @@ use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::redaction::is_open_header;
 use url::Url;
 
-/// Words in a name, in lower case, that mean that the value is a secret.
+/// Lowercase substrings that mark a field name as sensitive.
 const TELLING: [&str; 16] = [
     "auth",
     "code",
@@ -30,15 +30,16 @@ const TELLING: [&str; 16] = [
     "sig",
     "token",
 ];
-/// Length from which a part of a path may be a key, as in the URL of a webhook.
+/// Minimum length for a URL path segment to be treated as a key, as in webhook URLs.
 const PATH_KEY_BYTES: usize = 16;
-/// Bytes of the longest received value whose parts count too. Longer ones may be whole documents.
+/// Received values up to this size are also split into tokens. Longer values may be entire
+/// documents.
 const COMPOSED_BYTES: usize = 256;
 
-/// Separators between pairs of name and value on one line.
+/// Characters that separate name-value pairs on one line.
 const PAIRS: &[char] = &[' ', ',', ';', '&', '?'];
 
-/// Every value that may be a secret, of any length.
+/// Returns every value in `spec` that could be a secret, regardless of length.
 pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
     let mut found = Found(Vec::new());
     found.url(&spec.target);
@@ -57,11 +58,12 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
     if let Some(graphql) = &spec.http.graphql {
         found.body(&serde_json::json!(graphql.variables).to_string());
     }
+
     for step in &spec.tcp.steps {
         match step {
             Step::Send(text) => {
-                // In JSON, a name and its value may be on different lines. Other text is only read
-                // by lines.
+                // Try JSON first, because a key and its value may be on different lines. Other text
+                // is only scanned line by line.
                 let _no_json = found.documents(text);
                 text.lines().for_each(|line| found.line(line));
             }
@@ -69,6 +71,7 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
             _ => {}
         }
     }
+
     for step in &spec.flow.steps {
         found.step(&spec.target, step);
     }
@@ -76,9 +79,10 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
         found.body(text);
     }
     found.0.extend(spec.udp.send_hex.iter().filter_map(|digits| hex::decode(digits).ok()));
+
     if let Some(password) = &spec.login.password {
         found.text(password);
-        // The forms in which SMTP and IMAP send it.
+        // Add the base64 encodings used by SMTP and IMAP authentication.
         let user = spec.login.username.as_deref().unwrap_or_default();
         found.text(&STANDARD.encode(format!("\0{user}\0{password}")));
         found.text(&STANDARD.encode(password));
@@ -92,7 +96,8 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
     found.0
 }
 
-/// The values that a target gave to a check, and the parts of short ones such as `Bearer …`.
+/// Returns the secrets received from a target, plus the tokens within short values such as
+/// `Bearer …`.
 pub(super) fn received(values: &[String]) -> Vec<Vec<u8>> {
     let mut found = Found(Vec::new());
     for value in values {
@@ -104,7 +109,7 @@ pub(super) fn received(values: &[String]) -> Vec<Vec<u8>> {
     found.0
 }
 
-/// The secrets found so far.
+/// Accumulates potential secrets.
 pub(super) struct Found(pub(super) Vec<Vec<u8>>);
 
 impl Found {
@@ -129,14 +134,15 @@ impl Found {
         }
     }
 
-    /// Some services take the key as user, with an empty password.
+    /// Adds Basic auth credentials. The username is included because some services use it for the
+    /// API key, with an empty password.
     fn basic(&mut self, user: &str, password: &str) {
         self.text(user);
         self.text(password);
         self.text(&STANDARD.encode(format!("{user}:{password}")));
     }
 
-    /// Adds the password, the values of the query, and parts of the path that look like a key.
+    /// Adds a URL's credentials, query values and any path segments that look like keys.
     fn url(&mut self, text: &str) {
         let Ok(url) = Url::parse(text) else { return };
         if !url.username().is_empty() {
@@ -147,6 +153,7 @@ impl Found {
             self.text(password);
             self.basic(&decoded(url.username()), &decoded(password));
         }
+
         for pair in url.query().unwrap_or_default().split('&') {
             self.text(pair.split_once('=').map_or(pair, |(_, value)| value));
         }
@@ -160,7 +167,8 @@ impl Found {
         });
     }
 
-    /// Adds the texts of a step. Only the text around a placeholder can be a secret.
+    /// Adds a flow step's URL, headers and body. Placeholders are stripped, because only the
+    /// literal text can be a secret.
     fn step(&mut self, target: &str, step: &FlowStep) {
         let split = |text: &str, mark: &str| filled(text, |_| mark.to_owned());
         self.url(&split(&step.address(target), "&"));
@@ -177,16 +185,17 @@ impl Found {
             return;
         }
         self.text(value);
-        // A server may repeat any part of it: `ApiKey id:secret`, `t=1,v1=signature`.
+        // A server may echo just part of a value such as `ApiKey id:secret` or `t=1,v1=signature`.
         self.parts(value);
         value.split(PAIRS).for_each(|pair| self.setting(pair));
+
         let name = name.to_ascii_lowercase();
         if name == "cookie" {
             for cookie in value.split(';') {
                 self.text(cookie.split_once('=').map_or(cookie, |(_, value)| value).trim());
             }
         } else if let Some((scheme, rest)) = value.split_once(' ') {
-            // `Bearer …`, `Basic …`, `Token …`.
+            // Handle authentication schemes such as `Bearer …`, `Basic …` and `Token …`.
             self.text(rest.trim());
             let pair = STANDARD.decode(rest.trim()).ok().and_then(|b| String::from_utf8(b).ok());
             if let Some((user, password)) = pair.as_deref().and_then(|pair| pair.split_once(':'))
@@ -197,15 +206,17 @@ impl Found {
         }
     }
 
-    /// Adds a line of a dialogue and its parts, if it has a telling word or is a single word.
+    /// Adds a line from a TCP `send` step and its tokens, if it is a single word or contains a
+    /// sensitive keyword.
     fn line(&mut self, line: &str) {
-        // A header of an HTTP request that the monitor writes itself.
+        // The line may be a header in a hand-written HTTP request.
         if let Some((name, value)) = line.split_once(':')
             && !name.contains(char::is_whitespace)
             && tells(name)
         {
             self.header(name, value.trim());
         }
+
         let words: Vec<&str> = line.split_whitespace().collect();
         if words.len() == 1 || tells(line) {
             words.iter().skip(1).for_each(|word| self.text(word));
@@ -216,12 +227,11 @@ impl Found {
     }
 }
 
-/// Decodes percent signs.
 fn decoded(text: &str) -> String {
     percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
-/// Whether a name says that its value is a secret.
+/// Returns `true` if `name` suggests that its value is a secret.
 pub(super) fn tells(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     TELLING.iter().any(|word| name.contains(word))

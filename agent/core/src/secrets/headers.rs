@@ -1,8 +1,9 @@
-//! Chooses what a failed result keeps of the headers of its answer.
+//! Selects and sanitises the response headers that are stored with a failed result.
 //!
-//! This removes the secrets that the server chose. Those of the monitor are removed afterwards, by
-//! [`super::Secrets::hide`]. So a value is only masked whole, or cut at a marked place: a change
-//! within it could hide a secret from that search.
+//! This module removes secrets issued by the server. The monitor's own secrets are removed
+//! afterwards by [`super::Secrets::redact`]. Values are therefore either masked entirely or
+//! truncated with a marker, because editing the middle of a value could hide a secret from that
+//! later search.
 
 use super::MASK;
 use super::gather::tells;
@@ -11,13 +12,13 @@ use hyperverge_protocol::outcome::AnswerHeader;
 use hyperverge_protocol::redaction::fields::names;
 use hyperverge_protocol::redaction::{ELLIPSIS, PIECE, SHORTEST_TOKEN, is_credential};
 
-/// Ends of names that have a telling word, and yet explain a failure.
+/// Header name suffixes that contain a sensitive keyword, but are kept because they explain
+/// failures.
 const OPEN_NAMES: [&str; 3] = ["-authenticate", "error-code", "status-code"];
-/// Parts of a value, in lower case, that mean that it has credentials. `eyj` begins a JWT.
+/// Lowercase substrings that indicate credentials in a header value. `eyj` is the start of a JWT.
 const CREDENTIALS: [&str; 6] = ["eyj", "digest ", "negotiate ", "ntlm ", "bearer ", "basic "];
 
-/// The headers without cookies, and with `***` for values that may be secrets. Names are in lower
-/// case.
+/// Drops cookies and replaces potentially secret values with `***`. Header names must be lowercase.
 pub fn shown_headers(headers: &[(String, String)]) -> Vec<AnswerHeader> {
     let tokens: Vec<&str> = headers.iter().filter_map(|(name, value)| token(name, value)).collect();
     let mut shown = headers.iter().filter(|(name, _)| !is_cookie(name)).map(|(name, value)| {
@@ -30,7 +31,8 @@ pub fn shown_headers(headers: &[(String, String)]) -> Vec<AnswerHeader> {
     AnswerHeader::bounded(&mut shown)
 }
 
-/// The cookies and tokens of an answer, which its body or a message may repeat.
+/// Returns the cookies and tokens in response headers, which the body or an error message might
+/// repeat.
 pub fn secrets_of_headers(headers: &[(String, String)]) -> impl Iterator<Item = String> {
     let named = headers.iter().filter(|(name, _)| names::is_secret(name));
     named
@@ -47,7 +49,7 @@ fn has_secret_name(name: &str) -> bool {
     tells(name) && !OPEN_NAMES.iter().any(|end| name.ends_with(end))
 }
 
-/// The beginning of the secret in a header, which another header may repeat.
+/// Returns a prefix of the header's secret, for detecting it in other headers.
 fn token<'a>(name: &str, value: &'a str) -> Option<&'a str> {
     secret(name, value).map(|secret| &secret[..secret.floor_char_boundary(PIECE)])
 }
@@ -60,12 +62,13 @@ fn secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
     (secret.len() >= SHORTEST_TOKEN).then_some(secret)
 }
 
-/// The part of `value` with every token that begins in its first `kept` bytes.
+/// Returns enough of `value` to match any secret prefix that starts within its first `kept_len`
+/// bytes.
 fn searched(value: &str, kept: usize) -> &str {
     &value[..value.floor_char_boundary(kept + PIECE)]
 }
 
-/// The value up to the query or the fragment of a URL, or up to the limit of a text.
+/// Truncates a value at a URL query or fragment, or at the length limit.
 fn beginning(value: &str) -> String {
     let longest = value.floor_char_boundary(DETAIL_TEXT_BYTES - ELLIPSIS.len());
     let end = value[..longest].find(['?', '#']).unwrap_or(longest);
@@ -75,7 +78,8 @@ fn beginning(value: &str) -> String {
 
 fn has_credentials(name: &str, value: &str) -> bool {
     let value = value.to_ascii_lowercase();
-    // A challenge names its scheme, and then has settings: `Bearer error="invalid_token"`.
+    // A challenge such as `Bearer error="invalid_token"` names a scheme, but contains parameters
+    // rather than credentials.
     let is_challenge = name.ends_with("-authenticate") && value.contains('"');
     let mut words = value.split([' ', ',', ';', '&', '{']);
     let is_secret = |word: &str| {

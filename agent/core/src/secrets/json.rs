@@ -1,9 +1,10 @@
-//! Finds the names and values in a JSON text, which may be cut. A parser would refuse such a text,
-//! sort its names and round its numbers.
+//! A lenient JSON tokeniser. A full parser would reject truncated input, reorder keys and round
+//! numbers.
 
 use std::ops::Range;
 
-/// The places of strings, with their quotes, of other values, and of single marks.
+/// Returns the byte range of each string (including its quotes), bare value and punctuation
+/// character.
 pub(super) fn tokens(text: &str) -> Vec<Range<usize>> {
     let (bytes, mut found, mut at) = (text.as_bytes(), Vec::new(), 0);
     let is_bare = |byte: &u8| !byte.is_ascii_whitespace() && !b"{}[],:\"".contains(byte);
@@ -29,7 +30,8 @@ pub(super) fn is_valid(text: &str) -> bool {
     serde_json::from_str::<serde_json::Value>(text).is_ok()
 }
 
-/// The whole values at the beginning of a document that is cut, as a document.
+/// Turns truncated JSON into a valid document by dropping the incomplete value and closing any open
+/// brackets.
 pub(super) fn closed(text: &str) -> Option<String> {
     let tokens = tokens(text);
     let last = tokens.iter().rposition(|token| &text[token.clone()] == ",")?;

@@ -1,10 +1,10 @@
-//! Removes a monitor's secrets from its results.
+//! Redacts a monitor's secrets from its results.
 //!
-//! A target may repeat what a monitor sends, and its answer gets into messages, samples, dashboards
-//! and notifications. So the result of every probe passes through [`Secrets::hide`], which replaces
-//! everything that may be a secret by `***`. [`Redactor`] does the search.
+//! A target may echo data from the request, and its response ends up in messages, samples,
+//! dashboards and notifications. Every probe result therefore passes through [`Secrets::redact`],
+//! which uses a [`Redactor`] to replace potential secrets with `***`.
 //!
-//! To add a section of a monitor with secrets, see `gather.rs`. To add a language of bodies, see
+//! To cover a new part of the monitor spec, see `gather.rs`. To support a new body format, see
 //! `body.rs`.
 
 mod body;
@@ -23,26 +23,26 @@ use std::sync::OnceLock;
 pub use headers::{secrets_of_headers, shown_headers};
 pub use preview::{hide_in_preview, previewed};
 
-/// Secrets of one monitor to search for. If there are more, all texts are replaced.
+/// Maximum number of secrets to search for per monitor. Above this, all text is redacted.
 const SECRETS: usize = 256;
-/// The same for the bytes of all secrets of one check.
+/// Maximum total size of the secrets for one check. Above this, all text is redacted.
 const SECRETS_BYTES: usize = 512 * 1024;
 
-/// Replaces all texts of a monitor with too many secrets.
+/// Replacement for all text when a monitor has too many secrets.
 const ALL_REDACTED: &str = "*** (the monitor sends too many secrets to tell what they are not in)";
 
-/// The secrets of one monitor.
+/// The potential secrets in a monitor's configuration.
 #[derive(Debug, Default)]
 pub struct Secrets {
     found: Vec<Vec<u8>>,
-    /// A limit is exceeded, and `found` is empty.
+    /// Whether a limit was exceeded, in which case `values` is empty.
     too_many: bool,
-    /// Made at the first failure, because most monitors have none.
+    /// Built lazily on the first failed check, because most monitors never fail.
     redactor: OnceLock<Redactor>,
 }
 
 impl Secrets {
-    /// Finds everything in `spec` that may be a secret.
+    /// Collects every value in `spec` that could be a secret.
     pub fn new(spec: &MonitorSpec) -> Self {
         Self::of(gather::gather(spec), SECRETS)
     }
@@ -60,8 +60,10 @@ impl Secrets {
         Self { found, too_many, redactor: OnceLock::new() }
     }
 
-    /// Removes the secrets from the texts of `seen`. A plain success has none. `received` are the
-    /// secrets that the target gave to this check, such as tokens and cookies.
+    /// Redacts secrets from all text in `observation`. A routine success contains no text and is
+    /// skipped.
+    ///
+    /// `received` lists secrets that the target sent during this check, such as tokens and cookies.
     pub fn hide(&self, seen: &mut Observation, received: &[String]) {
         if seen.outcome == Outcome::Ok && seen.message.is_empty() {
             return;
@@ -69,7 +71,8 @@ impl Secrets {
         if received.is_empty() || self.too_many {
             return self.redact(seen);
         }
-        // One search for both: a replacement within another secret would leave the rest of it.
+        // Search for both sets at once, because masking one secret inside another would expose the
+        // rest of the outer secret.
         let all = [self.found.clone(), gather::received(received)].concat();
         Self::of(all, usize::MAX).redact(seen);
     }
@@ -78,7 +81,8 @@ impl Secrets {
         if self.found.is_empty() && !self.too_many {
             return;
         }
-        // A short sample may be cut too, by the limit for bodies or by the target.
+        // Always treat the sample as truncated, because the body limit or the target may have cut
+        // it short.
         seen.sample = self.redacted(&seen.sample, &[seen.sample.len()]);
         self.redact_message(seen);
         let http = seen.details.iter_mut().flat_map(|details| &mut details.http);
@@ -101,7 +105,7 @@ impl Secrets {
         observation.set_message(message);
     }
 
-    /// Redacts a text in which [`ELLIPSIS`] marks cuts.
+    /// Redacts text in which [`ELLIPSIS`] marks truncation points.
     fn redact_excerpt(&self, text: &mut String, limit: usize) {
         let marked = memmem::find_iter(text.as_bytes(), ELLIPSIS);
         let cuts: Vec<usize> = marked.chain(cut(text, limit)).collect();
@@ -124,15 +128,15 @@ impl Secrets {
     }
 }
 
-/// The texts that the target chose.
+/// Returns the strings in `details` that are controlled by the target.
 fn texts(details: &mut Details) -> impl Iterator<Item = &mut String> {
     let tls = details.tls.iter_mut().flat_map(|tls| [&mut tls.subject, &mut tls.issuer]);
     let dns = details.dns.iter_mut().flat_map(|dns| dns.answers.iter_mut());
     tls.chain(dns).chain(details.facts.texts_mut())
 }
 
-/// The end of `text` if it was cut to `limit` bytes. A cut is between characters, up to three bytes
-/// earlier.
+/// Returns the end offset of `text` if it may have been truncated to `limit` bytes. Truncating at a
+/// character boundary can remove up to three extra bytes.
 fn cut(text: &str, limit: usize) -> Option<usize> {
     (text.len() + 3 >= limit).then_some(text.len())
 }
@@ -197,7 +201,7 @@ mod tests {
     fn a_sample_that_was_cut_in_a_secret_keeps_no_part_of_it() {
         let secrets = Secrets::of(vec![b"hunter2-hunter2".to_vec()], SECRETS);
         let mut seen = Observation::bare(Outcome::Fail, Some(Reason::Status), "answered 500");
-        // Whether the sample is full, or the body was cut off before that.
+        // Test both a full-length sample and a body that was truncated earlier.
         for length in [SAMPLE_BYTES, 20] {
             seen.sample = [vec![b'.'; length - 8], b"hunter2-".to_vec()].concat();
             secrets.hide(&mut seen, &[]);

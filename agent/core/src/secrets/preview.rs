@@ -1,7 +1,8 @@
-//! What a person who tries a monitor sees of its answers.
+//! Builds the response previews shown to a user during a test run.
 //!
-//! This removes what only the agent knows: cookies, tokens and taken values, and also what the
-//! monitor sends. JSON stays JSON, so that the control plane finds the fields with secret names.
+//! This redacts the secrets that only the agent knows (cookies, tokens and extracted values), as
+//! well as those that the monitor sends. JSON bodies stay valid, so that the control plane can find
+//! fields with sensitive names.
 
 use super::gather::{Found, gather, received};
 use super::{MASK, Secrets, json, shown_headers};
@@ -11,10 +12,11 @@ use hyperverge_protocol::outcome::AnswerHeader;
 use hyperverge_protocol::wire::{Preview, PreviewAnswer};
 use serde_json::Value;
 
-/// Separates texts that are searched together. UTF-8 does not have this byte.
+/// Separates strings that are redacted in one pass. This byte never occurs in UTF-8.
 const SEPARATOR: u8 = 0xff;
 
-/// An answer within the limits. It has secrets until [`hide_in_preview`] removes them.
+/// Builds a size-limited preview of a response. It still contains secrets until [`redact_preview`]
+/// is called.
 pub fn previewed(
     step: &str,
     status: u16,
@@ -22,7 +24,7 @@ pub fn previewed(
     body: &[u8],
     is_cut: bool,
 ) -> PreviewAnswer {
-    // With the rest of a character that the limit would cut.
+    // Decode a few extra bytes, so that a character spanning the limit isn't corrupted.
     let whole = String::from_utf8_lossy(&body[..body.len().min(PREVIEW_BYTES + size_of::<char>())]);
     let truncated = is_cut || whole.len() > PREVIEW_BYTES;
     let text = whole[..whole.floor_char_boundary(PREVIEW_BYTES)]
@@ -37,19 +39,21 @@ pub fn previewed(
     }
 }
 
-/// Replaces the secrets of `spec`, and the values that the target has `given` to the check.
+/// Redacts the secrets in `spec`, and the `received_secrets` that the target sent during the check.
 pub fn hide_in_preview(preview: &mut Preview, spec: &MonitorSpec, given: &[String]) {
     let mut found = Found(received(given));
     for value in given {
-        // A step may take a whole object.
+        // A flow step may extract an entire JSON object.
         let _no_json = found.documents(value);
     }
+
     let secrets =
         |spec: &MonitorSpec| Secrets::of([gather(spec), found.0.clone()].concat(), usize::MAX);
     let mut bodiless = spec.clone();
     (bodiless.http.body, bodiless.http.graphql) = (None, None);
     bodiless.flow.steps.iter_mut().for_each(|step| step.body = None);
     let (all, in_names) = (secrets(spec), secrets(&bodiless));
+
     for answer in &mut preview.answers {
         for header in &mut answer.headers {
             in_names.redact_text(&mut header.name, &[]);
@@ -65,8 +69,10 @@ pub fn hide_in_preview(preview: &mut Preview, spec: &MonitorSpec, given: &[Strin
     }
 }
 
-/// Answers repeat the field names of a request's body, as in GraphQL. So a name that is a plain word
-/// only loses the secrets `in_names`.
+/// Redacts a JSON body, or returns `None` if it is not valid JSON.
+///
+/// Responses often repeat the request's field names, as in GraphQL. Keys that are plain words are
+/// therefore only checked against `key_secrets`, which excludes request bodies.
 fn redacted_json(body: &str, all: &Secrets, in_names: &Secrets) -> Option<String> {
     let tokens = json::is_valid(body).then(|| json::tokens(body))?;
     let written: Vec<&str> = tokens.into_iter().map(|token| &body[token]).collect();
@@ -77,6 +83,7 @@ fn redacted_json(body: &str, all: &Secrets, in_names: &Secrets) -> Option<String
     };
     let texts: Vec<String> = written.iter().map(decoded).collect();
     let (values, names) = (redacted_each(&texts, all)?, redacted_each(&texts, in_names)?);
+
     let mut shown = String::new();
     for (index, text) in texts.iter().enumerate() {
         let is_word = text.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_');
@@ -92,7 +99,7 @@ fn redacted_json(body: &str, all: &Secrets, in_names: &Secrets) -> Option<String
     Some(shown)
 }
 
-/// One search for all texts, because each search reads all secrets.
+/// Redacts all `texts` in a single pass, because each pass has to process every secret.
 fn redacted_each(texts: &[String], secrets: &Secrets) -> Option<Vec<String>> {
     let joined = texts.iter().map(String::as_bytes).collect::<Vec<_>>().join(&SEPARATOR);
     let left = secrets.redacted(&joined, &[]);

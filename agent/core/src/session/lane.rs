@@ -1,4 +1,4 @@
-//! The sending side of one lane: which batches wait, and which are sent.
+//! Tracks the unacknowledged and in-flight batches of one lane.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 pub(super) struct LaneSend {
     waiting: BTreeSet<u64>,
     in_flight: BTreeSet<u64>,
-    /// The lowest number that may be sent next.
+    /// The lowest sequence number that may be sent next.
     cursor: u64,
     rests_until_ms: i64,
 }
@@ -25,7 +25,8 @@ impl LaneSend {
         self.waiting.insert(number);
     }
 
-    /// Returns the next number to send, unless the window is full or the lane pauses.
+    /// Marks the next batch as in flight and returns its number, unless the window is full or the
+    /// lane is paused.
     pub(super) fn send_next(&mut self, window: usize, boot_ms: i64) -> Option<u64> {
         if self.in_flight.len() >= window || boot_ms < self.rests_until_ms {
             return None;
@@ -36,13 +37,13 @@ impl LaneSend {
         Some(number)
     }
 
-    /// Removes `number`. Returns whether it waited.
+    /// Removes a batch. Returns `true` if it was unacknowledged.
     pub(super) fn acknowledge(&mut self, number: u64) -> bool {
         self.in_flight.remove(&number);
         self.waiting.remove(&number)
     }
 
-    /// Continues at `number` after a pause.
+    /// Pauses the lane, and then resends starting from `number`.
     pub(super) fn send_again_from(&mut self, number: u64, rests_until_ms: i64) {
         if self.is_in_flight(number) || number < self.cursor {
             self.cursor = self.cursor.min(number);
@@ -51,7 +52,7 @@ impl LaneSend {
         self.rests_until_ms = self.rests_until_ms.max(rests_until_ms);
     }
 
-    /// Continues at the first unacknowledged number that was sent, after a pause.
+    /// Pauses the lane, and then resends all batches that are in flight.
     pub(super) fn send_again(&mut self, rests_until_ms: i64) {
         if let Some(first) = self.in_flight.first().copied() {
             self.send_again_from(first, rests_until_ms);
@@ -66,14 +67,14 @@ impl LaneSend {
         self.waiting.contains(&number)
     }
 
-    /// Sends everything again on a new connection.
+    /// Resets the lane, so that all unacknowledged batches are resent on the next connection.
     pub(super) fn rewind(&mut self) {
         self.in_flight.clear();
         self.cursor = 0;
         self.rests_until_ms = i64::MIN;
     }
 
-    /// When the pause ends, if a batch waits for that.
+    /// Returns when the pause ends, if the lane is paused and has a batch to send.
     pub(super) fn resting_until(&self, boot_ms: i64) -> Option<i64> {
         let sendable = self.waiting.range(self.cursor..).next().is_some();
         (sendable && boot_ms < self.rests_until_ms).then_some(self.rests_until_ms)

@@ -1,17 +1,18 @@
-//! The session with the control plane: what to send next, and what an answer means.
+//! The state machine for a session with the control plane: decides what to send, and handles
+//! responses.
 //!
 //! ```text
-//! Down --connected--> Greeting --Welcome--> Reconciling --reconciled--> Established
-//!   ^                    |                      |                           |
-//!   +-------- disconnected, or no answer to three heartbeats ---------------+
+//! Disconnected --connected--> Handshaking --Welcome--> Reconciling --reconciled--> Established
 //! ```
 //!
-//! A batch stays on disk until it is acknowledged. Each lane sends its batches in ascending order.
-//! The live lane goes first. Each heartbeat's answer says how many batches of the backlog may
-//! follow. After a reconnection, all unacknowledged batches are sent again, and the control plane
-//! acknowledges those that it has.
+//! A disconnect or three unanswered heartbeats return the session to `Disconnected`.
 //!
-//! Pass inputs to the `handle_` functions, then drain [`Session::poll_effect`]. Call
+//! Batches stay on disk until they are acknowledged. Each lane sends its batches in sequence order,
+//! and the live lane has priority. Each heartbeat response grants credit for a number of backlog
+//! batches. After a reconnect, all unacknowledged batches are resent, and the control plane
+//! acknowledges any that it already has.
+//!
+//! Pass inputs to the `handle_*` methods, then drain [`Session::poll_effect`]. Call
 //! [`Session::handle_timeout`] at [`Session::next_wakeup`].
 
 mod lane;
@@ -27,14 +28,14 @@ use hyperverge_protocol::wire::{BatchAcknowledged, HeartbeatReply, Refusal, Refu
 use lane::LaneSend;
 use std::collections::VecDeque;
 
-/// What the caller must do.
+/// An action for the caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// `boot_ms` is the Hello's `boot_time_ms`.
+    /// Send a `Hello` with `boot_time_ms` set to `boot_ms`.
     SendHello {
         boot_ms: i64,
     },
-    /// `boot_ms` is the heartbeat's `boot_time_ms`.
+    /// Send a heartbeat with `boot_time_ms` set to `boot_ms`.
     SendHeartbeat {
         boot_ms: i64,
     },
@@ -42,13 +43,14 @@ pub enum Effect {
         lane: Lane,
         number: u64,
     },
-    /// A sample for the clock: when the request was sent, and the time in the answer, which arrived
-    /// now.
+    /// Record a clock sample: a request sent at `sent_boot_ms` has just been answered with the time
+    /// `control_ms`.
     Sample {
         sent_boot_ms: i64,
         control_ms: i64,
     },
-    /// Compare the spool with these expected numbers, then call [`Session::handle_reconciled`].
+    /// Reconcile the spool with the sequence numbers that the control plane expects, then call
+    /// [`Session::handle_reconciled`].
     Reconcile {
         live: Option<u64>,
         backlog: Option<u64>,
@@ -64,7 +66,7 @@ pub enum Effect {
         duplicates: u32,
         refused: u32,
     },
-    /// A batch was refused for good. The lane pauses.
+    /// A batch was permanently rejected, and its lane has been paused.
     BatchRefused {
         lane: Lane,
         number: u64,
@@ -74,7 +76,7 @@ pub enum Effect {
     Disconnect(Disconnect),
 }
 
-/// Why a connection is closed.
+/// The reason for closing a connection.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Disconnect {
     #[error("no answer to the Hello")]
@@ -83,7 +85,7 @@ pub enum Disconnect {
     NoHeartbeatReply,
     #[error("the control plane expects a batch that is not in the spool")]
     Numbering,
-    /// A new attempt will fail too, until somebody acts at the control plane.
+    /// The control plane rejected this agent. Reconnecting will fail until an operator intervenes.
     #[error("refused: {message}")]
     Rejected { code: RefusalCode, message: String },
     #[error("the control plane ended the session: {message}")]
@@ -91,7 +93,7 @@ pub enum Disconnect {
 }
 
 impl Disconnect {
-    /// Whether only somebody at the control plane can solve this.
+    /// Returns `true` if reconnecting requires operator action on the control plane.
     pub fn is_rejection(&self) -> bool {
         matches!(self, Self::Rejected { .. })
     }
@@ -105,11 +107,11 @@ enum Phase {
     },
     Reconciling,
     Established,
-    /// Nothing is sent any more. The caller closes the connection.
+    /// Waiting for the caller to close the connection. Nothing more is sent.
     Closing,
 }
 
-/// See the documentation of this module.
+/// The agent's side of a control plane session. See the module documentation.
 #[derive(Debug)]
 pub struct Session {
     phase: Phase,
@@ -118,13 +120,14 @@ pub struct Session {
     credit: usize,
     heartbeat_every_ms: i64,
     next_heartbeat_ms: i64,
-    /// Boot times of the heartbeats without an answer.
+    /// Send times of unanswered heartbeats, on the boot clock.
     unanswered: VecDeque<i64>,
     effects: VecDeque<Effect>,
 }
 
 impl Session {
-    /// A session without a connection, with the numbers that already wait.
+    /// Creates a disconnected session from the sequence numbers of each lane's unacknowledged
+    /// batches.
     pub fn new(
         live: impl IntoIterator<Item = u64>,
         backlog: impl IntoIterator<Item = u64>,
@@ -148,25 +151,25 @@ impl Session {
         }
     }
 
-    /// A connection is open.
+    /// Starts the handshake on a new connection.
     pub fn handle_connected(&mut self, boot_ms: i64) {
         self.reset_connection();
         self.phase = Phase::Greeting { since_ms: boot_ms };
         self.effects.push_back(Effect::SendHello { boot_ms });
     }
 
-    /// The connection is closed. All unacknowledged batches wait again.
+    /// Handles a closed connection, queueing all unacknowledged batches to be resent.
     pub fn handle_disconnected(&mut self) {
         self.reset_connection();
         self.phase = Phase::Down;
     }
 
-    /// A batch is on disk and may be sent.
+    /// Queues a batch that has been written to disk.
     pub fn handle_sealed(&mut self, lane: Lane, number: u64) {
         self.lane_mut(lane).add(number);
     }
 
-    /// The control plane answered the Hello.
+    /// Handles the control plane's response to `Hello`.
     pub fn handle_welcome(&mut self, welcome: &Welcome) {
         let Phase::Greeting { since_ms } = self.phase else { return };
         self.phase = Phase::Reconciling;
@@ -174,12 +177,14 @@ impl Session {
             let (least, most) = HEARTBEAT_RANGE_MS;
             self.heartbeat_every_ms = i64::from(welcome.heartbeat_interval_ms).clamp(least, most);
         }
+
         if welcome.boot_time_ms == since_ms {
             self.effects.push_back(Effect::Sample {
                 sent_boot_ms: since_ms,
                 control_ms: welcome.control_time_ms,
             });
         }
+
         let expected = |lane: Lane| {
             let found = welcome.lanes.iter().find(|l| Lane::from_wire(l.lane) == Some(lane));
             found.map(|l| l.next_number)
@@ -191,7 +196,8 @@ impl Session {
         self.effects.push_back(Effect::Established { region: welcome.region.clone() });
     }
 
-    /// The spool has the numbers that the control plane expects, so sending can begin.
+    /// Starts sending, now that the spool matches the sequence numbers that the control plane
+    /// expects.
     pub fn handle_reconciled(&mut self, boot_ms: i64) {
         if self.phase == Phase::Reconciling {
             self.phase = Phase::Established;
@@ -200,7 +206,7 @@ impl Session {
         }
     }
 
-    /// A heartbeat was answered. Answers without a request are ignored.
+    /// Handles a heartbeat response. Responses that match no outstanding heartbeat are ignored.
     pub fn handle_heartbeat_reply(&mut self, reply: &HeartbeatReply) {
         let Some(index) = self.unanswered.iter().position(|sent| *sent == reply.boot_time_ms)
         else {
@@ -214,7 +220,7 @@ impl Session {
         });
     }
 
-    /// The control plane has stored a batch.
+    /// Handles the acknowledgement of a stored batch.
     pub fn handle_acknowledged(&mut self, ack: &BatchAcknowledged) {
         let Some(lane) = Lane::from_wire(ack.lane) else { return };
         if self.lane_mut(lane).acknowledge(ack.number) {
@@ -228,7 +234,7 @@ impl Session {
         }
     }
 
-    /// The control plane has refused something.
+    /// Handles an error from the control plane, by pausing a lane or closing the session.
     pub fn handle_refusal(&mut self, refusal: &Refusal, boot_ms: i64) {
         let code = refusal.code();
         let message = refusal.message.clone();
@@ -238,6 +244,7 @@ impl Session {
         if refusal.fatal {
             return self.close(Disconnect::Ended { message });
         }
+
         let Some(lane) = Lane::from_wire(refusal.lane) else {
             return self.handle_unnamed_refusal(refusal, boot_ms);
         };
@@ -255,8 +262,8 @@ impl Session {
         }
     }
 
-    /// The refusal does not name a batch. It may mean any of those that were sent, so all of them
-    /// are sent again after a pause.
+    /// Handles a rejection that doesn't identify a batch. It could apply to any batch in flight, so
+    /// all of them are resent after a backoff.
     fn handle_unnamed_refusal(&mut self, refusal: &Refusal, boot_ms: i64) {
         let rest_ms = match refusal.code() {
             RefusalCode::Busy | RefusalCode::Internal => busy_pause_ms(refusal),
@@ -271,17 +278,19 @@ impl Session {
         let (number, expected) = (refusal.number, refusal.expected_number);
         let sending = self.lane_mut(lane);
         if !sending.is_in_flight(number) {
-            return; // an answer to something that was already set back
+            return; // Stale response: the lane has already been rewound.
         }
         if sending.holds(expected) {
             sending.send_again_from(expected, boot_ms + WRONG_NUMBER_PAUSE_MS);
         } else {
-            // The next Welcome has the expected number, and the spool fills the gap.
+            // Reconnect, so that the spool fills the gap when it reconciles with the next
+            // `Welcome`.
             self.close(Disconnect::Numbering);
         }
     }
 
-    /// Sends due heartbeats, and closes a session without answers.
+    /// Sends a heartbeat if one is due, and closes the session if the control plane is
+    /// unresponsive.
     pub fn handle_timeout(&mut self, boot_ms: i64) {
         match self.phase {
             Phase::Greeting { since_ms } if boot_ms >= since_ms + WELCOME_WITHIN_MS => {
@@ -299,14 +308,15 @@ impl Session {
         }
     }
 
-    /// The bytes of a sealed batch are lost. The next Welcome decides how its number is filled.
+    /// Handles a spooled batch that can no longer be read. Reconnects, so that reconciliation fills
+    /// the gap.
     pub fn handle_lost(&mut self, lane: Lane, number: u64) {
         self.lane_mut(lane).acknowledge(number);
         self.close(Disconnect::Numbering);
     }
 
-    /// Returns the next effect for the caller to carry out. `boot_ms` decides whether a lane still
-    /// pauses, and `room` whether the connection can take a batch.
+    /// Returns the next effect for the caller to perform. Batches are only sent if `has_capacity`
+    /// is set and their lane is not paused at `boot_ms`.
     pub fn poll_effect(&mut self, boot_ms: i64, room: bool) -> Option<Effect> {
         if let Some(effect) = self.effects.pop_front() {
             return Some(effect);
@@ -314,6 +324,7 @@ impl Session {
         if self.phase != Phase::Established || !room {
             return None;
         }
+
         if let Some(number) = self.live.send_next(LIVE_WINDOW, boot_ms) {
             return Some(Effect::SendBatch { lane: Lane::Live, number });
         }
@@ -321,7 +332,7 @@ impl Session {
         Some(Effect::SendBatch { lane: Lane::Backlog, number })
     }
 
-    /// When to call [`Self::handle_timeout`] and [`Self::poll_effect`] next.
+    /// Returns when [`Self::handle_timeout`] and [`Self::poll_effect`] should next be called.
     pub fn next_wakeup(&self, boot_ms: i64) -> Option<i64> {
         match self.phase {
             Phase::Greeting { since_ms } => Some(since_ms + WELCOME_WITHIN_MS),
@@ -335,12 +346,12 @@ impl Session {
         }
     }
 
-    /// Whether results can be sent now.
+    /// Returns `true` if the session is ready to send results.
     pub fn is_established(&self) -> bool {
         self.phase == Phase::Established
     }
 
-    /// Number of unacknowledged batches.
+    /// Returns the number of unacknowledged batches in `lane`.
     pub fn waiting(&self, lane: Lane) -> usize {
         match lane {
             Lane::Live => self.live.waiting(),
@@ -348,7 +359,7 @@ impl Session {
         }
     }
 
-    /// The lowest unacknowledged number.
+    /// Returns the lowest unacknowledged sequence number in `lane`.
     pub fn first_waiting(&self, lane: Lane) -> Option<u64> {
         match lane {
             Lane::Live => self.live.first_waiting(),
@@ -378,7 +389,7 @@ fn busy_pause_ms(refusal: &Refusal) -> i64 {
     i64::from(refusal.retry_after_ms).clamp(BUSY_PAUSE_MS.0, BUSY_PAUSE_MS.1)
 }
 
-/// Whether the refusal concerns the agent itself rather than one message.
+/// Returns `true` if `code` rejects the agent itself, rather than a single message.
 fn is_rejection(code: RefusalCode) -> bool {
     matches!(
         code,

@@ -53,6 +53,7 @@ fn nothing_is_sent_before_the_numbers_agree() {
             Effect::Established { region: "eu".into() },
         ]
     );
+
     session.handle_reconciled(0);
     let now = effects(&mut session, 0);
     assert_eq!(now[0], Effect::SendHeartbeat { boot_ms: 0 });
@@ -89,6 +90,7 @@ fn a_skipped_number_is_sent_from_where_it_is_expected() {
         sent(&effects(&mut session, wake)),
         [(Lane::Live, 4), (Lane::Live, 5), (Lane::Live, 6)]
     );
+
     let missing =
         Refusal { expected_number: 2, ..refusal(RefusalCode::WrongNumber, Lane::Live, 4) };
     session.handle_refusal(&missing, wake);
@@ -152,6 +154,7 @@ fn three_unanswered_heartbeats_end_a_session() {
         }
     };
     assert_eq!((beats, why), (3, Disconnect::NoHeartbeatReply));
+
     session.handle_disconnected();
     session.handle_connected(now);
     session.handle_timeout(now + WELCOME_WITHIN_MS);
@@ -169,9 +172,9 @@ enum Step {
 }
 
 proptest! {
-    /// Against a control plane that takes only the number it expects, over a
-    /// wire that loses everything at a disconnect: within a lane nothing is
-    /// stored out of order, nothing unstored is forgotten, and in the end all arrives.
+    /// Uses a lossy link and a control plane that only accepts the next sequence number. Each lane
+    /// must be stored in order, only stored batches may be released, and every batch must
+    /// eventually arrive.
     #[test]
     fn everything_arrives_in_order_and_only_that_is_forgotten(
         steps in prop::collection::vec(prop_oneof![
@@ -199,7 +202,7 @@ proptest! {
     }
 }
 
-/// A session, the wire behind it, and a control plane that stores in order.
+/// A session connected over a simulated link to a control plane that stores batches in order.
 struct World {
     session: Session,
     now: i64,

@@ -1,16 +1,16 @@
-//! Decides what a full spool drops.
+//! Decides which results to drop when the spool is full.
 //!
-//! A sealed batch never changes, and its number is never used for another one. So nothing can be
-//! removed from a sealed batch, and the spool decides before sealing:
+//! Sealed batches are immutable and their sequence numbers are never reused, so results can only be
+//! dropped before sealing:
 //!
-//! | a new batch | holds |
+//! | Condition | The new batch contains |
 //! |---|---|
-//! | fits into 7/8 of the space | everything |
-//! | needs the last eighth, or an old batch still waits | failures; successes as gap records |
-//! | does not fit | nothing; its slots become missed ranges |
+//! | It fits within 7/8 of the size limit | All results |
+//! | It needs the last eighth, or a batch is past the age limit | Failures, and gap records for successes |
+//! | It does not fit | Nothing: its slots become missed ranges |
 //!
-//! So successes are dropped before failures, and the spool never exceeds its limit. The gap records
-//! have the reason `SPOOL_FULL`.
+//! This drops successes before failures, and keeps the spool within its limit. Gap records have the
+//! reason `SPOOL_FULL`.
 
 use super::Spool;
 use crate::Lane;
@@ -19,24 +19,25 @@ use crate::missed::{Missed, MissedReason};
 use hyperverge_protocol::wire::{Outcome, ResultRow};
 use uuid::Uuid;
 
-/// What the next batch may hold.
+/// Which results the next batch may contain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Admission {
-    /// Everything.
+    /// Keep all results.
     Whole,
-    /// Failures. Plain successes become gap records.
+    /// Keep failures, and replace routine successes with gap records.
     Failures,
-    /// Nothing. The slots stay in memory as missed ranges.
+    /// Keep no results. Their slots are tracked in memory as missed ranges.
     Nothing,
 }
 
 impl Spool {
-    /// What a batch of at most `bytes`, sealed at `now_ms` (control-plane time), may hold.
+    /// Decides which results a batch of up to `bytes` may contain. `now_ms` is control plane time.
     pub fn admit(&self, bytes: u64, now_ms: i64) -> Admission {
         let after = self.bytes.saturating_add(bytes);
         if after > self.limits.bytes {
             return Admission::Nothing;
         }
+
         let plain = self.limits.bytes / 8 * SPOOL_PLAIN_EIGHTHS;
         let oldest = self.oldest_ms();
         let aged = oldest.is_some_and(|oldest| now_ms.saturating_sub(oldest) > self.limits.age_ms);
@@ -52,9 +53,10 @@ impl Spool {
     }
 }
 
-/// Replaces rows by gap records, as `admission` demands, and returns the other rows. Rows that are
-/// `ok` go first. A confirmation check has no slot and leaves no gap. Somebody waits for its
-/// answer, so it is kept as long as failures are.
+/// Returns the rows that `admission` allows, and appends gap records for the others to `gaps`.
+///
+/// Successes are dropped first. Confirmation checks are kept as long as failures are, because the
+/// control plane is waiting for them. They have no slot, so dropping them leaves no gap.
 pub fn fold(rows: Vec<ResultRow>, admission: Admission, gaps: &mut Vec<Missed>) -> Vec<ResultRow> {
     let mut kept = Vec::new();
     for row in rows {
@@ -65,6 +67,7 @@ pub fn fold(rows: Vec<ResultRow>, admission: Admission, gaps: &mut Vec<Missed>) 
             }
             continue;
         }
+
         let reason = match admission {
             Admission::Whole => None,
             Admission::Failures => plain.then_some(MissedReason::SpoolFull),

@@ -1,27 +1,28 @@
-//! Chooses the lane and the number of a batch.
+//! Assigns lanes and sequence numbers to batches.
 
 use super::{Sealed, Spool};
 use crate::Lane;
 use crate::limits::{FILL_NUMBERS, LIVE_WAITING};
 
-/// What to do about the number that the control plane expects in a lane.
+/// The result of comparing a lane with the sequence number that the control plane expects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reconciled {
-    /// Nothing: the lane has it.
+    /// The lane can continue from the expected number.
     Agrees,
-    /// Batches of an earlier spool are stored. The lane continues after them.
+    /// The control plane has batches from an earlier spool, so the lane skipped past them.
     SkippedAhead { from: u64, to: u64 },
-    /// Nothing is left of the batches `first..=last`. Empty ones must be sealed under their
-    /// numbers, or the lane would never continue.
+    /// Batches `first..=last` were lost. They must be replaced with empty batches for the lane to
+    /// make progress.
     Fill { first: u64, last: u64 },
-    /// Too many numbers are missing to fill them. Somebody must decide.
+    /// The gap is too large to fill, and needs operator intervention.
     Stuck { expected: u64, held: u64 },
 }
 
 impl Spool {
-    /// The lane for a new batch. The last place of the live lane is reserved for a batch that
-    /// `says_how_far` the agent's report is complete, because that must not wait behind the
-    /// backlog.
+    /// Chooses the lane for a new batch.
+    ///
+    /// The last position in the live lane is reserved for a batch that carries `complete_through`,
+    /// because that value must not be delayed behind the backlog.
     pub fn choose_lane(&self, session_established: bool, says_how_far: bool) -> Lane {
         let places = if says_how_far { LIVE_WAITING } else { LIVE_WAITING - 1 };
         if session_established && self.live.waiting.len() < places {
@@ -31,10 +32,11 @@ impl Spool {
         }
     }
 
-    /// The `complete_through` that a batch of `lane` may report, if everything up to `through` is
-    /// sealed. Live batches overtake the backlog. So while batches wait there, a live one reports
-    /// only the time before them. Otherwise the control plane would take their failures for
-    /// successes.
+    /// Returns the `complete_through` that a batch in `lane` may report, given that all results up
+    /// to `through` are sealed.
+    ///
+    /// Live batches overtake the backlog, so they can only report up to the start of the backlog.
+    /// Otherwise the control plane would treat failures that are still in the backlog as successes.
     pub fn complete_through(&self, lane: Lane, through: i64) -> Option<i64> {
         match lane {
             Lane::Live if !self.backlog.waiting.is_empty() => {
@@ -44,12 +46,12 @@ impl Spool {
         }
     }
 
-    /// The number of the next batch in `lane`.
+    /// Returns the sequence number for the next batch in `lane`.
     pub fn next_number(&self, lane: Lane) -> u64 {
         self.lane(lane).next
     }
 
-    /// Adapts the lane to the number that the control plane expects next.
+    /// Reconciles `lane` with the sequence number that the control plane expects next.
     pub fn reconcile(&mut self, lane: Lane, expected: u64) -> Reconciled {
         let expected = expected.max(1);
         let index = self.lane_mut(lane);
@@ -60,6 +62,7 @@ impl Spool {
         if expected == index.next || index.waiting.contains_key(&expected) {
             return Reconciled::Agrees;
         }
+
         let held = index.waiting.range(expected..).next().map_or(index.next, |(number, _)| *number);
         if held - expected > FILL_NUMBERS {
             return Reconciled::Stuck { expected, held };
@@ -67,12 +70,12 @@ impl Spool {
         Reconciled::Fill { first: expected, last: held - 1 }
     }
 
-    /// Returns a waiting batch.
+    /// Returns an unacknowledged batch by sequence number.
     pub fn get(&self, lane: Lane, number: u64) -> Option<&Sealed> {
         self.lane(lane).waiting.get(&number)
     }
 
-    /// Numbers that wait for an acknowledgement, in ascending order.
+    /// Returns the sequence numbers of unacknowledged batches, in ascending order.
     pub fn waiting(&self, lane: Lane) -> impl Iterator<Item = u64> + '_ {
         self.lane(lane).waiting.keys().copied()
     }
@@ -81,7 +84,7 @@ impl Spool {
         self.lane(lane).waiting.len()
     }
 
-    /// All batches below this number are acknowledged.
+    /// Returns the sequence number below which all batches are acknowledged.
     pub fn acknowledged_below(&self, lane: Lane) -> u64 {
         let index = self.lane(lane);
         index.waiting.first_key_value().map_or(index.next, |(number, _)| *number)

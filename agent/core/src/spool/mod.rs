@@ -1,9 +1,9 @@
-//! Step 4 of ARCHITECTURE.md, the result: numbers and lanes of batches, which files may be deleted,
-//! and what a full spool drops.
+//! The spool's index: assigns lanes and sequence numbers, and decides what to delete or drop (step
+//! 4 in `ARCHITECTURE.md`).
 //!
-//! Segment files hold the batches of both lanes in the order of sealing. A segment is deleted when
-//! all its batches are acknowledged and all its rows are older than the durable `complete_through`.
-//! Until then a restarted agent needs the rows to know which slots are done.
+//! Batches from both lanes are appended to segment files in the order they are sealed. A segment is
+//! deleted once all of its batches are acknowledged and all of its rows are older than the durable
+//! `complete_through`. Until then, a restarted agent needs the rows to know which slots have run.
 
 mod admission;
 mod lanes;
@@ -17,26 +17,27 @@ use crate::Lane;
 use crate::limits::JUMP_MS;
 use std::collections::BTreeMap;
 
-/// The limits of a spool.
+/// Size and age limits for the spool.
 #[derive(Debug, Clone, Copy)]
 pub struct SpoolLimits {
     pub bytes: u64,
     pub age_ms: i64,
 }
 
-/// Where a sealed batch is, and what must be known without reading it.
+/// The location and metadata of a batch on disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sealed {
     pub lane: Lane,
     pub number: u64,
     pub segment: u64,
-    /// Position of its record in the segment.
+    /// Byte offset of the batch's record in the segment file.
     pub offset: u64,
     pub bytes: u64,
     pub rows: u32,
-    /// When it was sealed, in control-plane time. 0 while undated.
+    /// The control plane time at which the batch was sealed, or 0 if the clock was not
+    /// synchronised.
     pub sealed_ms: i64,
-    /// The newest due time of a row. `i64::MIN` without dated rows.
+    /// The latest due time of any row, or `i64::MIN` if there are no dated rows.
     pub max_due_ms: i64,
     pub complete_through_ms: Option<i64>,
 }
@@ -54,7 +55,7 @@ struct Segment {
     max_due_ms: Option<i64>,
 }
 
-/// The index of everything in the spool.
+/// An in-memory index of the batches and segments on disk.
 #[derive(Debug)]
 pub struct Spool {
     limits: SpoolLimits,
@@ -63,15 +64,15 @@ pub struct Spool {
     segments: BTreeMap<u64, Segment>,
     bytes: u64,
     complete_through_ms: Option<i64>,
-    /// `complete_through` of the newest batch that has one.
+    /// The most recent `complete_through` value in any sealed batch.
     sealed_through_ms: Option<i64>,
-    /// Everything up to this time was sealed before the first batch in the backlog. `None` if that
-    /// is unknown, or if the backlog is empty.
+    /// All results up to this time were sealed before the oldest backlog batch. `None` if unknown,
+    /// or if the backlog is empty.
     before_backlog_ms: Option<i64>,
 }
 
 impl Spool {
-    /// An empty spool whose lanes continue with these numbers (at least 1).
+    /// Creates an empty index with the given next sequence numbers, which start at 1.
     pub fn new(limits: SpoolLimits, next_live: u64, next_backlog: u64) -> Self {
         let lane = |next: u64| LaneIndex { next: next.max(1), ..LaneIndex::default() };
         Self {
@@ -100,14 +101,14 @@ impl Spool {
         }
     }
 
-    /// Counts the bytes of a segment file that do not belong to a record.
+    /// Accounts for bytes in a segment file that are not part of any record.
     pub fn handle_segment(&mut self, segment: u64, bytes: u64) {
         self.segments.entry(segment).or_default().bytes += bytes;
         self.bytes += bytes;
     }
 
-    /// Adds a batch that is written. It waits for its acknowledgement, unless an earlier process
-    /// has `acknowledged` it.
+    /// Indexes a batch that was written to disk. Set `acknowledged` if it was acknowledged during a
+    /// previous run.
     pub fn handle_sealed(&mut self, sealed: Sealed, acknowledged: bool) {
         let waits = !acknowledged && sealed.lane == Lane::Backlog;
         if waits && self.backlog.waiting.is_empty() {
@@ -116,10 +117,12 @@ impl Spool {
         if sealed.complete_through_ms.is_some() {
             self.sealed_through_ms = sealed.complete_through_ms;
         }
+
         let segment = self.segments.entry(sealed.segment).or_default();
         segment.bytes += sealed.bytes;
         segment.max_due_ms = segment.max_due_ms.max(Some(sealed.max_due_ms));
         self.bytes += sealed.bytes;
+
         let lane = self.lane_mut(sealed.lane);
         lane.next = lane.next.max(sealed.number + 1);
         if !acknowledged && lane.waiting.insert(sealed.number, sealed).is_none() {
@@ -127,8 +130,8 @@ impl Spool {
         }
     }
 
-    /// Removes a batch that could not be made durable and was cut from the file. Only the newest
-    /// batch of a lane can be removed.
+    /// Removes a batch that failed to sync and was truncated from the file. Only the latest batch
+    /// in a lane can be rolled back.
     pub fn handle_unwritten(&mut self, sealed: &Sealed) {
         let lane = self.lane_mut(sealed.lane);
         if lane.waiting.remove(&sealed.number).is_none() {
@@ -137,7 +140,9 @@ impl Spool {
         if lane.next == sealed.number + 1 {
             lane.next = sealed.number;
         }
-        // Its slots are reported later, as missed.
+
+        // The batch's `complete_through` no longer holds, because its slots will be reported as
+        // missed later.
         self.sealed_through_ms = None;
         self.bytes -= sealed.bytes;
         if let Some(segment) = self.segments.get_mut(&sealed.segment) {
@@ -146,7 +151,7 @@ impl Spool {
         }
     }
 
-    /// The control plane has stored a batch. Returns `None` if it did not wait.
+    /// Marks a batch as acknowledged and returns it, or returns `None` if it was not outstanding.
     pub fn handle_acknowledged(&mut self, lane: Lane, number: u64) -> Option<Sealed> {
         let sealed = self.lane_mut(lane).waiting.remove(&number)?;
         if lane == Lane::Backlog && sealed.complete_through_ms.is_some() {
@@ -158,7 +163,8 @@ impl Spool {
         Some(sealed)
     }
 
-    /// Returns a segment whose file can be deleted, and stops counting it.
+    /// Removes a segment that is no longer needed from the index, and returns its ID so that the
+    /// file can be deleted.
     pub fn poll_deletable(&mut self) -> Option<u64> {
         let current = *self.segments.last_key_value()?.0;
         let through = self.complete_through_ms.unwrap_or(i64::MIN);
@@ -169,24 +175,27 @@ impl Spool {
                 **id != current && segment.waiting == 0 && segment.max_due_ms <= Some(through)
             })
             .map(|(id, segment)| (*id, segment.bytes))?;
+
         self.segments.remove(&id);
         self.bytes -= bytes;
         Some(id)
     }
 
-    /// Bytes of all segment files.
+    /// Returns the total size of all segment files.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// The greatest `complete_through` that is durable.
+    /// Returns the highest `complete_through` that has been synced to disk.
     pub fn complete_through_ms(&self) -> Option<i64> {
         self.complete_through_ms
     }
 
-    /// Stores the `complete_through` of a durable batch, sealed at `sealed_ms` (control-plane
-    /// time). An older value that is later than `sealed_ms` is dropped, because the clock was set
-    /// back.
+    /// Records the `complete_through` of a synced batch, which was sealed at `sealed_ms` (control
+    /// plane time).
+    ///
+    /// The previous value is discarded if it is well after `sealed_ms`, because the clock must have
+    /// been stepped back.
     pub fn handle_complete_through(&mut self, complete_through_ms: Option<i64>, sealed_ms: i64) {
         let Some(through) = complete_through_ms else { return };
         let latest = sealed_ms.saturating_add(JUMP_MS);

@@ -1,4 +1,4 @@
-//! Numbers, lanes and admission of the spool.
+//! Tests for the spool's sequence numbers, lanes and admission policy.
 
 use super::*;
 use crate::limits::LIVE_WAITING;
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 const LIMITS: SpoolLimits = SpoolLimits { bytes: 10_000, age_ms: 1_000 };
 
-/// A new segment every eight batches.
+/// Returns the current segment ID, rotating every eight batches.
 fn segment(spool: &Spool) -> u64 {
     (spool.next_number(Lane::Live) + spool.next_number(Lane::Backlog)) / 8
 }
@@ -53,7 +53,8 @@ fn live_batches_say_nothing_about_what_waits_in_the_backlog() {
     let said = |spool: &Spool| spool.complete_through(Lane::Live, 900);
     seal(&mut spool, Lane::Live, 1, 100);
     assert_eq!(said(&spool), Some(900));
-    // The link is down for two batches.
+
+    // Simulate a disconnect that sends two batches to the backlog.
     seal(&mut spool, Lane::Backlog, 1, 200);
     seal(&mut spool, Lane::Backlog, 1, 300);
     assert_eq!(said(&spool), Some(100), "all before them was sealed to be sent before");
@@ -63,7 +64,9 @@ fn live_batches_say_nothing_about_what_waits_in_the_backlog() {
     assert_eq!(said(&spool), Some(200));
     spool.handle_acknowledged(Lane::Backlog, 2).expect("waits");
     assert_eq!(said(&spool), Some(900));
-    // What was before is not known: the process began with it, or it did not become durable.
+
+    // The start of the backlog is unknown if the process started with a backlog, or the previous
+    // batch failed to sync.
     let mut begun = Spool::new(LIMITS, 1, 1);
     seal(&mut begun, Lane::Backlog, 1, 200);
     assert_eq!(said(&begun), None);
@@ -109,6 +112,7 @@ fn folding_keeps_what_is_not_plain() {
     let kept = fold(rows.clone(), Admission::Failures, &mut gaps);
     assert_eq!(kept.iter().map(|r| r.slot).collect::<Vec<_>>(), [2, 3]);
     assert_eq!((gaps[0].first, gaps[0].reason), (1, MissedReason::SpoolFull));
+
     let mut gaps = vec![];
     assert!(fold(rows, Admission::Nothing, &mut gaps).is_empty());
     assert_eq!(gaps.len(), 3);
@@ -145,8 +149,8 @@ fn a_welcome_heals_the_numbering() {
 }
 
 proptest! {
-    /// Numbers rise by one in each lane, a segment with a waiting batch or with
-    /// rows past `complete_through` stays, and the bytes add up.
+    /// Sequence numbers are consecutive in each lane, byte counts are consistent, and a segment is
+    /// kept while it has an unacknowledged batch or rows after `complete_through`.
     #[test]
     fn numbers_have_no_gaps_and_nothing_unacknowledged_goes(
         steps in prop::collection::vec((0u8..3, any::<bool>(), 1u64..2_000_000), 1..200),

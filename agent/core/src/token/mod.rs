@@ -1,28 +1,28 @@
-//! Decides when the agent asks a token server for a new token. Times are ms of a steady clock.
+//! Decides when to fetch a new OAuth access token. Times are monotonic milliseconds.
 //!
-//! | event | what follows |
+//! | Event | Action |
 //! |---|---|
-//! | a third of the token's life is left, or a minute | a new one is fetched, and checks go on with the old one |
-//! | the fetch fails | the next one waits 2 s, then twice as long each time, up to 30 s |
-//! | a target refuses the token | a new one is fetched, unless that has just not helped |
-//! | a target goes on refusing | a new one is fetched once the token is a minute old, then twice as late each time |
+//! | A minute or a third of the lifetime remains | Refresh, while checks keep using the old token |
+//! | The fetch fails | Retry with exponential backoff, from 2 s up to 30 s |
+//! | A target rejects the token | Refresh, unless a recent refresh didn't help |
+//! | A target keeps rejecting tokens | Refresh once the token is a minute old, doubling each time |
 
 use serde::Deserialize;
 
 const EARLY_MS: i64 = 60_000;
-/// A token is not used this close to its end, because the request takes time too.
+/// A token is not used this close to its expiry, because it could expire during the request.
 const MARGIN_MS: i64 = 2_000;
-/// The life of a token whose server does not state it. A refusal ends it earlier.
+/// Assumed token lifetime if the server omits `expires_in`. A rejected token is replaced sooner.
 const UNSTATED_LIFE_MS: i64 = 600_000;
 const RETRY_MS: (i64, i64) = (2_000, 30_000);
-/// How long a token stays that replaced a refused one, although no target accepts it.
+/// Minimum time to keep a token that replaced a rejected token, even if targets reject it too.
 const REFUSED_REST_MS: i64 = 60_000;
 
-/// What a token server answers (RFC 6749, section 5.1).
+/// An OAuth access token response (RFC 6749, section 5.1).
 #[derive(Deserialize)]
 pub struct TokenAnswer {
     pub access_token: String,
-    /// Seconds. Some servers send the number as a text.
+    /// Lifetime in seconds. Some servers send it as a string.
     #[serde(default)]
     expires_in: serde_json::Value,
 }
@@ -34,7 +34,7 @@ impl std::fmt::Debug for TokenAnswer {
 }
 
 impl TokenAnswer {
-    /// How long the token lives, ms.
+    /// Returns the token's lifetime in milliseconds.
     pub fn life_ms(&self) -> i64 {
         let text = || self.expires_in.as_str()?.trim().parse().ok();
         let seconds = self.expires_in.as_f64().or_else(text).filter(|seconds| *seconds > 0.0);
@@ -48,18 +48,19 @@ struct Token<T> {
     fetched_at: i64,
     renew_at: i64,
     ends_at: i64,
-    /// Until then a refusal does not replace it.
+    /// Rejections before this time don't trigger a refresh.
     kept_until: i64,
 }
 
-/// The token `T` of one client, and the last error `E` of its server.
+/// The refresh state of one OAuth client. `T` is the token type, and `E` is the fetch error type.
 #[derive(Debug)]
 pub struct TokenState<T, E> {
     token: Option<Token<T>>,
     error: Option<E>,
     is_fetching: bool,
     follows_refusal: bool,
-    /// How old a token must be before a lasting refusal replaces it. Token servers count their tokens.
+    /// Minimum token age before repeated rejections trigger a refresh. Token servers often have
+    /// quotas.
     rest_ms: i64,
     pause_ms: i64,
     retry_at: i64,
@@ -81,12 +82,12 @@ impl<T, E> Default for TokenState<T, E> {
 }
 
 impl<T: PartialEq, E> TokenState<T, E> {
-    /// The token, unless it has ended.
+    /// Returns the current token, unless it has expired.
     pub fn token(&self, now: i64) -> Option<&T> {
         self.token.as_ref().filter(|token| now < token.ends_at).map(|token| &token.value)
     }
 
-    /// Why the last fetch failed.
+    /// Returns the error from the last fetch, if it failed.
     pub fn error(&self) -> Option<&E> {
         self.error.as_ref()
     }
@@ -95,7 +96,8 @@ impl<T: PartialEq, E> TokenState<T, E> {
         self.is_fetching
     }
 
-    /// Whether to fetch a token now. If so, call [`Self::handle_fetched`] afterwards.
+    /// Returns `true` if the caller should fetch a token now, in which case it must then call
+    /// [`Self::handle_fetched`].
     pub fn begin_fetch(&mut self, now: i64) -> bool {
         let is_due = self.token.as_ref().is_none_or(|token| token.renew_at <= now);
         let begins = is_due && !self.is_fetching && self.retry_at <= now;
@@ -103,7 +105,8 @@ impl<T: PartialEq, E> TokenState<T, E> {
         begins
     }
 
-    /// Takes a token with its life in ms, which counts from `now`.
+    /// Records the result of a fetch: an error, or a token and its lifetime in milliseconds from
+    /// `now`.
     pub fn handle_fetched(&mut self, fetched: Result<(T, i64), E>, now: i64) {
         self.is_fetching = false;
         match fetched {
@@ -125,12 +128,13 @@ impl<T: PartialEq, E> TokenState<T, E> {
         }
     }
 
-    /// A target has refused `sent`. Returns whether there will be another token to try.
+    /// Records that a target rejected `sent_token`. Returns `true` if a different token will be
+    /// available for a retry.
     pub fn handle_refusal(&mut self, sent: &T, now: i64) -> bool {
         let Some(token) = self.token.as_mut().filter(|token| token.value == *sent) else {
             return true;
         };
-        // The token stays for other targets until its successor is there.
+        // Keep using the token for other targets until its replacement arrives.
         let is_replaced = token.kept_until <= now;
         if is_replaced {
             (token.renew_at, self.follows_refusal) = (now, true);
@@ -138,8 +142,10 @@ impl<T: PartialEq, E> TokenState<T, E> {
         is_replaced
     }
 
-    /// A target that has refused a new token before refuses `sent` too. It may have lost its keys
-    /// since, so an old token is replaced.
+    /// Records a rejection by a target that has already rejected a fresh token.
+    ///
+    /// The token is still refreshed once it is old enough, because the target may have lost its
+    /// keys in the meantime.
     pub fn handle_lasting_refusal(&mut self, sent: &T, now: i64) {
         let is_old =
             |token: &Token<T>| token.value == *sent && now - token.fetched_at >= self.rest_ms;
@@ -151,12 +157,12 @@ impl<T: PartialEq, E> TokenState<T, E> {
         }
     }
 
-    /// A target that has refused tokens accepts one again.
+    /// Resets the rejection backoff once a target accepts tokens again.
     pub fn handle_recovery(&mut self) {
         self.rest_ms = REFUSED_REST_MS;
     }
 
-    /// A target has accepted `sent`.
+    /// Records that a target accepted `sent_token`, which ends the token's cooldown.
     pub fn handle_acceptance(&mut self, sent: &T) {
         if let Some(token) = self.token.as_mut().filter(|token| token.value == *sent) {
             token.kept_until = i64::MIN;

@@ -2,7 +2,8 @@ use super::*;
 
 type State = TokenState<i64, ()>;
 
-/// The seconds at which a state fetches, with a check each second. A token is named by its second.
+/// Simulates one check per second, and returns the seconds at which a token was fetched. Each
+/// token's value is its fetch time.
 fn fetches(state: &mut State, seconds: std::ops::Range<i64>, works: bool) -> Vec<i64> {
     let fetch = |second: &i64| {
         let begins = state.begin_fetch(second * 1_000);

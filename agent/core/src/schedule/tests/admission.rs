@@ -1,10 +1,10 @@
-//! Caps, shares and turns.
+//! Tests for concurrency limits, the slow quota and the per-tick start limit.
 
 use super::*;
 use crate::limits::{STARTS_PER_TURN, STARTS_PER_TURN_LEAST, STARTS_PER_TURN_MOST, TURN_US};
 use std::cmp::Reverse;
 
-/// `count` monitors of `interval_ms`, evenly spread, each of a host of its own.
+/// Creates `count` assignments, each with its own host, spread evenly over `interval_ms`.
 fn spread(count: i64, interval_ms: i64) -> Vec<Assigned<()>> {
     let one = |index: i64| Assigned {
         anchor_ms: index * interval_ms / count,
@@ -18,12 +18,12 @@ fn index(due: &Due<()>) -> i64 {
     due.monitor.as_u128() as i64
 }
 
-/// Time and probes: each check takes what `takes` says (milliseconds).
+/// Drives a schedule with a simulated clock and simulated check durations.
 struct World {
     schedule: Schedule<()>,
     now_ms: i64,
     ends: BinaryHeap<Reverse<(i64, Ticket)>>,
-    /// (monitor, how late it started, milliseconds).
+    /// `(monitor index, start delay in milliseconds)` for each started check.
     started: Vec<(i64, i64)>,
     missed: Vec<Missed>,
 }
@@ -43,6 +43,7 @@ impl World {
             self.ends.pop();
             self.schedule.handle_finished(ticket, Outcome::Ok, at(self.now_ms));
         }
+
         self.schedule.handle_timeout(at(self.now_ms));
         let (started, missed) = drain(&mut self.schedule);
         for due in started {
@@ -52,7 +53,7 @@ impl World {
         self.missed.extend(missed);
     }
 
-    /// Looks every millisecond until `end_ms`.
+    /// Ticks once per millisecond until `end_ms`.
     fn run(&mut self, end_ms: i64, takes: impl Fn(&Due<()>) -> i64) {
         while self.now_ms < end_ms {
             self.look(&takes);
@@ -68,6 +69,7 @@ fn hung_targets_change_nothing_for_the_others() {
     let hangs = |monitor: i64| monitor % 20 == 7;
     let mut world = World::new(Caps { in_flight: 2_000, per_target: 500 }, spread(COUNT, INTERVAL));
     world.run(3 * INTERVAL, |due| if hangs(index(due)) { INTERVAL } else { 2 });
+
     let others = world.started.iter().filter(|(monitor, _)| !hangs(*monitor));
     assert!(others.clone().all(|(_, late)| *late == 0));
     assert_eq!(others.count() as i64, 3 * COUNT * 19 / 20);
@@ -85,12 +87,14 @@ fn half_of_everything_hanging_leaves_room_for_the_rest() {
     world.started.clear();
     world.missed.clear();
     world.run(12 * INTERVAL, takes);
+
     let late: Vec<_> =
         world.started.iter().filter(|(monitor, late)| !hangs(*monitor) && *late > 0).collect();
     assert!(late.is_empty(), "{late:?}");
     let lost = world.missed.iter().filter(|missed| !hangs(missed.monitor.as_u128() as i64));
     assert_eq!(lost.count(), 0);
-    // The others share what is left: 150 places for 500 that take all their time.
+
+    // The 500 hanging monitors share the slow quota of 150 concurrent checks.
     let mut turns: BTreeMap<i64, u32> = BTreeMap::new();
     for (monitor, _) in world.started.iter().filter(|(monitor, _)| hangs(*monitor)) {
         *turns.entry(*monitor).or_default() += 1;
@@ -114,6 +118,7 @@ fn a_host_at_its_cap_holds_up_only_its_own() {
         most = most.max(hung);
         world.now_ms += 1;
     }
+
     assert_eq!(most, 8);
     assert!(world.started.iter().all(|(monitor, late)| *monitor < 100 || *late == 0));
     let mut turns: BTreeMap<i64, u32> = BTreeMap::new();
@@ -135,7 +140,7 @@ fn who_waits_for_a_host_starts_when_a_place_there_is_free() {
     let (first, _) = drain(&mut schedule);
     assert_eq!(first.len(), 1, "both watch the same host");
     assert!(!schedule.is_held());
-    // A new set in between forgets neither the probe nor who waits for it.
+    // Replacing the assignment set must preserve both the running check and the parked slot.
     schedule.replace(vec![assigned(4, 1, 60_000), assigned(1, 1, 60_000)], 10, i64::MAX, at(10));
     assert!(drain(&mut schedule).0.is_empty());
     schedule.handle_finished(first[0].ticket, Outcome::Ok, at(20));
@@ -151,7 +156,7 @@ fn a_parked_quick_one_comes_back_though_slow_ones_were_parked_before_it() {
         entry.target = target;
         entry
     };
-    // Entries 0 to 3 of target 0, entry 4 of target 1.
+    // Entries 0 to 3 share target 0, and entry 4 uses target 1.
     let entries: Vec<_> = [0, 0, 0, 0, 1].map(entry).into_iter().collect();
     let mut line = Admission::new(Caps { in_flight: 2, per_target: 1 });
     line.clear(2);
@@ -160,13 +165,14 @@ fn a_parked_quick_one_comes_back_though_slow_ones_were_parked_before_it() {
         let next = line.next(&entries);
         next.inspect(|_| line.started(target, slow))
     };
+
     line.join(0, None, false);
     assert_eq!(start(&mut line, 0, false), Some(0));
     for (position, slow) in [(1, true), (2, true), (3, false)] {
         line.join(position, None, slow);
     }
     assert_eq!(start(&mut line, 0, false), None, "all met the cap");
-    // The one slow place is taken elsewhere.
+    // Use up the slow quota of one check on the other target.
     line.join(4, None, true);
     assert_eq!(start(&mut line, 1, true), Some(4));
     line.ended(Some(0), false);
@@ -189,8 +195,8 @@ fn a_new_set_does_not_change_the_order_of_the_line() {
     assert_eq!(order, [3, 1, 4, 2]);
 }
 
-/// A core that needs `cost_us` for each started check, and nothing else to do:
-/// a turn lasts as long as what was started in it takes.
+/// Simulates a dedicated CPU core on which each check costs `cost_us`. A tick lasts as long as the
+/// checks that it starts.
 struct Core {
     world: World,
     cost_us: i64,
@@ -216,24 +222,27 @@ impl Core {
 #[test]
 fn twice_what_a_core_can_do_is_shed_evenly_and_turns_stay_short() {
     const COUNT: i64 = 1_000;
-    // 2,000 checks a second are asked of a core that can do 1,000.
+    // Schedule 2,000 checks per second on a core that can handle 1,000.
     let world = World::new(Caps { in_flight: 2_000, per_target: 500 }, spread(COUNT, 500));
     let mut core = Core { world, cost_us: 1_000, now_us: 0, longest_us: 0 };
     while core.now_us < 5_000_000 {
         core.turn();
     }
+
     core.longest_us = 0;
     core.world.started.clear();
     core.world.missed.clear();
     while core.now_us < 35_000_000 {
         core.turn();
     }
+
     assert!(core.longest_us <= TURN_US * 2, "{} µs", core.longest_us);
     let done = core.world.started.len() as i64;
     assert!((29_000..=30_100).contains(&done), "the core is used: {done}");
     let missed: u64 = core.world.missed.iter().map(Missed::slots).sum();
     assert!((28_000..=31_000).contains(&missed), "{missed}");
     assert!(core.world.missed.iter().all(|missed| missed.reason == MissedReason::Overload));
+
     let mut turns: BTreeMap<i64, u32> = BTreeMap::new();
     for (monitor, _) in &core.world.started {
         *turns.entry(*monitor).or_default() += 1;
@@ -246,7 +255,7 @@ fn twice_what_a_core_can_do_is_shed_evenly_and_turns_stay_short() {
 #[test]
 fn below_its_limit_a_core_sheds_nothing_and_starts_in_time() {
     let world = World::new(Caps { in_flight: 2_000, per_target: 500 }, spread(1_000, 1_000));
-    // Four fifths of what it can do.
+    // Load the core to 80% of its capacity.
     let mut core = Core { world, cost_us: 800, now_us: 0, longest_us: 0 };
     while core.now_us < 20_000_000 {
         core.turn();
@@ -267,7 +276,8 @@ fn a_few_start_per_turn_and_how_few_follows_the_turns() {
         world.schedule.handle_turn(took_us);
         world.started.len() - before
     };
-    // Taking the set was a turn of its own.
+
+    // Applying the assignment set was also a tick, so the first count is doubled.
     assert_eq!(turn(TURN_US * 3 / 4), 2 * STARTS_PER_TURN);
     assert_eq!(turn(TURN_US + 1), STARTS_PER_TURN);
     assert_eq!(turn(TURN_US + 1), STARTS_PER_TURN / 2);

@@ -1,4 +1,4 @@
-//! The rules that hold whatever comes in whatever order.
+//! Property tests for schedule invariants under arbitrary sequences of events.
 
 use super::bursts::Confirmations;
 use super::*;
@@ -8,14 +8,14 @@ type Slots = BTreeSet<(u128, u64, i64)>;
 #[derive(Debug, Clone)]
 enum Step {
     Pass(i64),
-    /// The control plane's clock is set.
+    /// Steps the control plane's clock by this many milliseconds.
     Set(i64),
-    /// Whether the check succeeded.
+    /// Finishes the oldest running check, successfully if `true`.
     FinishOldest(bool),
     FinishNewest(bool),
-    /// (monitor, failures, how old the request is, how long it lives, milliseconds).
+    /// Orders a confirmation round: `(monitor, max failures, age in ms, lifetime in ms)`.
     Burst(u128, u32, i64, i64),
-    /// (monitor, interval) of the set; a new revision when the flag is set.
+    /// Applies a set of `(monitor, interval)` assignments, with new revisions if the flag is set.
     Replace(Vec<(u128, i64)>, bool),
 }
 
@@ -36,26 +36,27 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Everything that was ever accounted for, and what was owned.
+/// A reference model that tracks which slots were assigned, started and missed.
 struct Ledger {
     schedule: Schedule<()>,
     now: Now,
-    /// The latest that the schedule has looked at.
+    /// The latest time that was passed to the schedule.
     seen_ms: i64,
     started: Slots,
     missed: Slots,
-    /// What lies before the last of a long range, as (monitor, revision, first, last).
+    /// The leading part of each missed range that is too long to track slot by slot, as
+    /// `(monitor, revision, first, last)`.
     missed_before: Vec<(u128, u64, i64, i64)>,
-    /// With the boot time of their start.
+    /// Running checks, with their start times on the boot clock.
     running: Vec<(Due<()>, i64)>,
     held: BTreeMap<u128, Assigned<()>>,
-    /// What was held once, with its last slot.
+    /// Removed assignments, each with its last slot.
     ended: Vec<(Assigned<()>, i64)>,
     revision: u64,
     bursts: Confirmations,
 }
 
-/// The last slot that a set made now leaves to the previous agent.
+/// Returns the last slot that the previous agent runs if a new set is issued at `now_ms`.
 fn last_before(assigned: &Assigned<()>, now_ms: i64) -> i64 {
     assigned.slot_at(now_ms + assigned.interval_ms.min(2_000))
 }
@@ -99,6 +100,7 @@ impl Ledger {
             }
             self.running.push((due, self.now.boot_ms));
         }
+
         for range in missed {
             let single = range.first.max(range.last - 200);
             let (monitor, revision) = (range.monitor.as_u128(), range.revision);
@@ -120,7 +122,7 @@ impl Ledger {
         self.schedule.handle_finished(due.ticket, outcome, self.now);
     }
 
-    /// No host is asked by more than `most` at once.
+    /// Asserts that no host has more than `limit` concurrent checks.
     fn crowded(&self, most: usize) -> Result<(), TestCaseError> {
         for host in 0..3 {
             let asks = |it: &&(Due<()>, i64)| it.0.monitor.as_u128() % 3 == host;
@@ -129,20 +131,22 @@ impl Ledger {
         Ok(())
     }
 
-    /// A set as a control plane would send it: what is new begins in the future.
+    /// Applies a new assignment set. As with a real control plane, new assignments start in the
+    /// future.
     fn set(&mut self, wanted: &[(u128, i64)], newer: bool) {
         self.revision += 1;
         let now_ms = self.now.control_ms;
         let mut next = BTreeMap::new();
         for (monitor, seconds) in wanted {
-            let stays = self.held.get(monitor).filter(|_| !newer).cloned();
+            let unchanged = if newer { None } else { self.held.get(monitor).cloned() };
             let fresh = || {
                 let mut fresh = assigned(*monitor, self.revision, seconds * 1_000);
                 fresh.first_slot = last_before(&fresh, now_ms) + 1;
                 fresh
             };
-            next.insert(*monitor, stays.unwrap_or_else(fresh));
+            next.insert(*monitor, unchanged.unwrap_or_else(fresh));
         }
+
         for (monitor, old) in std::mem::replace(&mut self.held, next) {
             if self.held.get(&monitor).is_none_or(|held| held.revision != old.revision) {
                 let last = last_before(&old, now_ms);
@@ -165,7 +169,9 @@ impl Ledger {
             return;
         }
         self.seen_ms = now_ms;
-        // What is not over after all may come again; what begins then begins now.
+
+        // Slots that are in the future again may be repeated, and assignments with a future start
+        // are brought forward.
         let ended = self.ended.iter().map(|(ended, _)| ended);
         let latest: BTreeMap<_, _> = (self.held.values().chain(ended))
             .map(|it| ((it.monitor.as_u128(), it.revision), it.slot_at(now_ms)))
@@ -178,6 +184,7 @@ impl Ledger {
         for range in &mut self.missed_before {
             range.3 = latest(range.0, range.1).map_or(range.3, |latest| range.3.min(latest));
         }
+
         for (ended, last) in &mut self.ended {
             *last = ended.slot_at(now_ms).min(*last);
         }
@@ -221,13 +228,14 @@ impl Ledger {
             }
             Step::Replace(wanted, newer) => self.set(&wanted, newer),
         }
+
         self.record()?;
         self.schedule.handle_timeout(self.now);
         self.seen_ms = self.seen_ms.max(self.now.control_ms);
         self.record()
     }
 
-    /// Each slot that was owned and that `complete_through` covers is finished or missed.
+    /// Asserts that every assigned slot up to `complete_through` has finished or been missed.
     fn all_accounted_for(&mut self) -> Result<(), TestCaseError> {
         let through = self.schedule.complete_through(self.now.control_ms).expect("a set came");
         prop_assert!(through <= self.now.control_ms);
@@ -237,9 +245,10 @@ impl Ledger {
             };
             self.running.iter().any(same)
         };
-        let held = self.held.values().map(|held| (held, i64::MAX));
+
+        let current = self.held.values().map(|assignment| (assignment, i64::MAX));
         let ended = self.ended.iter().map(|(ended, last)| (ended, *last));
-        for (owned, last) in held.chain(ended) {
+        for (owned, last) in current.chain(ended) {
             let last = last.min(owned.slot_at(through));
             for slot in owned.first_slot.max(last - 20)..=last {
                 let key = (owned.monitor.as_u128(), owned.revision, slot);
@@ -251,12 +260,13 @@ impl Ledger {
                 prop_assert!(finished || missed, "{key:?} lost");
             }
         }
-        // What has ended and was covered once needs no second look.
+
+        // Drop retired assignments whose slots have all been verified.
         self.ended.retain(|(ended, last)| ended.slot_at(through) < *last);
         Ok(())
     }
 
-    /// Whatever happened: as soon as checks end, every monitor is looked at again.
+    /// Asserts that every monitor is checked again once the running checks finish.
     fn everyone_has_a_turn(&mut self) -> Result<(), TestCaseError> {
         while !self.running.is_empty() {
             self.take(Step::FinishOldest(true))?;
@@ -277,8 +287,8 @@ impl Ledger {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(2 * ProptestConfig::default().cases))]
 
-    /// No slot twice and none lost, whatever time, sets and bursts do. And bursts do what
-    /// they were ordered, within the caps.
+    /// No slot is repeated or lost, regardless of clock steps, assignment changes and
+    /// confirmations. Confirmation rounds follow their orders and respect the concurrency limits.
     #[test]
     fn every_slot_is_started_or_missed_exactly_once(
         steps in prop::collection::vec(step(), 1..120),

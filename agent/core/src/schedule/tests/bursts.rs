@@ -1,4 +1,4 @@
-//! Confirmation bursts, example by example, and the rules that hold in any order.
+//! Tests for confirmation rounds, and a model of their invariants for the property tests.
 
 use super::*;
 use crate::limits::{ACTIVE_BURSTS, BURST_SKEW_MS};
@@ -16,7 +16,7 @@ fn burst(id: u128, monitor: u128, failures: u32) -> Burst {
     }
 }
 
-/// A schedule of one monitor of a minute whose slot 0 has ended at `now`.
+/// Creates a schedule with one 60 s monitor whose first check failed at `now`.
 fn schedule(now: i64) -> Schedule<()> {
     let mut schedule = Schedule::new(caps(8), Resume::default());
     schedule.replace(vec![assigned(1, 1, 60 * SECOND)], 0, i64::MAX, at(0));
@@ -25,7 +25,8 @@ fn schedule(now: i64) -> Schedule<()> {
     schedule
 }
 
-/// Looks when the schedule wants it and answers each check after `takes`; what started, and when.
+/// Drives the schedule, finishing each check with the next outcome after `duration_ms`. Returns
+/// `(start time, confirmation index, slot)` for each check.
 fn answers(
     schedule: &mut Schedule<()>,
     outcomes: &[Outcome],
@@ -79,6 +80,7 @@ fn a_change_and_an_answer_are_news() {
         news
     };
     use Outcome::{Degraded, Fail, Ok};
+
     let outcomes = [Ok, Degraded, Fail, Fail, Ok, Ok];
     let told = outcomes.map(|outcome| news(&mut schedule, outcome));
     assert_eq!(told, [false, false, true, false, true, false]);
@@ -106,6 +108,7 @@ fn an_order_runs_once_and_only_in_its_time() {
     let mut schedule = schedule(5);
     schedule.handle_burst(burst(1, 1, 1), at(100)).expect("taken");
     assert_eq!(answers(&mut schedule, &[Outcome::Fail; 3], 100, 20).len(), 1);
+
     let refused = |schedule: &mut Schedule<()>, order| schedule.handle_burst(order, at(2_000));
     assert_eq!(refused(&mut schedule, burst(1, 1, 1)), Err(BurstRefusal::Known));
     let old = Burst { expires_ms: 2_000, ..burst(2, 1, 1) };
@@ -143,17 +146,20 @@ fn the_monitors_own_check_ends_first_and_its_next_slot_waits() {
     schedule.handle_finished(own[0].ticket, Outcome::Ok, at(1_401));
     schedule.handle_timeout(at(2_000));
     let (own, _) = drain(&mut schedule);
+
     schedule.handle_burst(burst(1, 1, 2), at(2_500)).expect("taken");
     assert!(drain(&mut schedule).0.is_empty(), "it may yet be answered");
     schedule.handle_finished(own[0].ticket, Outcome::Fail, at(2_900));
     let (first, _) = drain(&mut schedule);
     assert_eq!(first[0].burst.map(|check| check.index), Some(1));
+
     schedule.handle_finished(first[0].ticket, Outcome::Fail, at(3_100));
     schedule.handle_timeout(at(4_050));
     let (slot, _) = drain(&mut schedule);
     assert_eq!((slot[0].slot, slot[0].burst), (2, None), "between two checks of the burst");
     schedule.handle_timeout(at(4_200));
     assert!(drain(&mut schedule).0.is_empty());
+
     schedule.handle_finished(slot[0].ticket, Outcome::Fail, at(4_300));
     let (second, _) = drain(&mut schedule);
     assert_eq!(second[0].burst.map(|check| check.index), Some(2));
@@ -163,8 +169,8 @@ fn the_monitors_own_check_ends_first_and_its_next_slot_waits() {
     assert_eq!(schedule.complete_through(6_000), Some(5_999));
 }
 
-/// (when, which check of the burst) of what starts until `end_ms`, when nothing is answered
-/// but after `takes`.
+/// Drives the schedule until `end_ms`, failing each check after `timeout_ms`. Returns
+/// `(start time, confirmation index)` for each check.
 fn hangs(schedule: &mut Schedule<()>, from: i64, end_ms: i64, takes: i64) -> Vec<(i64, u32)> {
     let mut seen = Vec::new();
     let mut running: VecDeque<(i64, Ticket)> = VecDeque::new();
@@ -193,7 +199,7 @@ fn what_hangs_is_not_waited_for() {
     let mut schedule = schedule(5);
     schedule.handle_burst(burst(1, 1, 4), at(100)).expect("taken");
     let asked = hangs(&mut schedule, 100, 40_000, 10_000);
-    // Two at once at most, and the last two are needed only when the first have failed.
+    // At most two checks run at once, so the last two start only after the first two time out.
     assert_eq!(asked, [(100, 1), (1_100, 2), (10_100, 3), (11_100, 4)]);
 }
 
@@ -217,7 +223,7 @@ fn it_passes_the_line_but_not_the_caps() {
     let set = || (1..=6).map(|monitor| assigned(monitor, 1, 60 * SECOND)).collect::<Vec<_>>();
     for (caps, waits_for) in [
         (Caps { in_flight: 2, per_target: 2 }, 0),
-        // Monitors 1 and 4 watch one host.
+        // Monitors 1 and 4 have the same host.
         (Caps { in_flight: 8, per_target: 1 }, 0),
     ] {
         let mut schedule = Schedule::new(caps, Resume::default());
@@ -268,6 +274,7 @@ fn what_the_set_does_not_hold_any_more_ends() {
         if idle {
             schedule.handle_timeout(at(10_000));
         }
+
         schedule.replace(set, 10_001, i64::MAX, at(10_001));
         schedule.handle_finished(first[0].ticket, Outcome::Fail, at(10_002));
         schedule.handle_timeout(at(12_000));
@@ -308,7 +315,7 @@ fn a_check_that_is_given_up_is_no_missed_slot_and_no_success() {
     assert!(started.is_empty() && missed.is_empty());
 }
 
-/// What every order promises, however things come.
+/// Checks the invariants of confirmation rounds during property tests.
 #[derive(Default)]
 pub(super) struct Confirmations {
     next_id: u128,
@@ -319,14 +326,14 @@ pub(super) struct Confirmations {
 struct Taken {
     order: Burst,
     checks: u32,
-    /// When the newest check started, or was answered if it was.
+    /// When the latest check finished, or when it started if it is still running.
     newest_ms: Option<i64>,
     ended: u32,
     over: bool,
 }
 
 impl Confirmations {
-    /// Sends `order` under a new id, or now and then the one before once more.
+    /// Submits `order` with a new ID, or occasionally resubmits the previous order instead.
     pub(super) fn order(
         &mut self,
         schedule: &mut Schedule<()>,
@@ -334,8 +341,8 @@ impl Confirmations {
         now: Now,
     ) -> Result<(), TestCaseError> {
         let now_ms = now.control_ms;
-        let again = self.last.filter(|_| now_ms % 4 == 0);
-        let order = again.unwrap_or_else(|| {
+        let resubmitted = if now_ms % 4 == 0 { self.last } else { None };
+        let order = resubmitted.unwrap_or_else(|| {
             self.next_id += 1;
             Burst { id: Uuid::from_u128(self.next_id), ..order }
         });
@@ -361,6 +368,7 @@ impl Confirmations {
         prop_assert_eq!((due.monitor, due.revision), (order.monitor, order.revision));
         prop_assert_eq!(held.map(|held| held.revision), Some(order.revision));
         prop_assert!((order.asked_ms..order.expires_ms).contains(&now_ms), "out of its time");
+
         taken.checks += 1;
         prop_assert_eq!(check.index, taken.checks);
         prop_assert!(taken.checks <= order.failures);

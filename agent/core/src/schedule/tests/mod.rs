@@ -1,4 +1,4 @@
-//! Slots, caps and time, example by example; then whatever order things come in.
+//! Example-based and property tests for the schedule.
 
 mod admission;
 mod any_order;
@@ -16,7 +16,7 @@ fn caps(in_flight: usize) -> Caps {
     Caps { in_flight, per_target: in_flight }
 }
 
-/// Monitors 1, 4, 7 … watch one host, 2, 5, 8 … another, 3, 6, 9 … a third.
+/// Creates an assignment. Monitors are spread over three hosts by `monitor % 3`.
 fn assigned(monitor: u128, revision: u64, interval_ms: i64) -> Assigned<()> {
     let target = format!("{}.example", monitor % 3).into();
     let monitor = Uuid::from_u128(monitor);
@@ -43,7 +43,7 @@ fn drain(schedule: &mut Schedule<()>) -> (Vec<Due<()>>, Vec<Missed>) {
     (started, missed)
 }
 
-/// Lets everything that starts finish at once, for `ms` in steps of 10 ms.
+/// Advances the schedule in 10 ms steps, completing every check immediately.
 fn run(schedule: &mut Schedule<()>, from: i64, ms: i64) -> (Vec<i64>, Vec<Missed>) {
     let (mut slots, mut misses) = (vec![], vec![]);
     for step in 0..=ms / 10 {
@@ -86,10 +86,12 @@ fn a_hung_probe_misses_its_own_slots_only() {
     let hung = started.iter().find(|due| due.monitor == Uuid::from_u128(1)).expect("both start");
     let other = started.iter().find(|due| due.ticket != hung.ticket).expect("both start");
     schedule.handle_finished(other.ticket, Outcome::Ok, at(5));
+
     let (slots, missed) = run(&mut schedule, 1_000, 2_400);
     assert_eq!(slots, [1, 2, 3], "the other monitor runs on");
     let lost: Vec<_> = missed.iter().map(|m| (m.first, m.last, m.reason)).collect();
     assert_eq!(lost, [(1, 1, MissedReason::Overload), (2, 2, MissedReason::Overload)]);
+
     schedule.handle_finished(hung.ticket, Outcome::Ok, at(3_450));
     let (started, _) = drain(&mut schedule);
     assert_eq!(started.iter().map(|due| due.slot).collect::<Vec<_>>(), [3], "still in time");
@@ -113,6 +115,7 @@ fn under_overload_everybody_gets_a_turn() {
         }
         assert!(running.len() <= 2);
     }
+
     assert_eq!(turns.len(), 10);
     let (least, most) = (turns.values().min(), turns.values().max());
     assert!(most.zip(least).is_some_and(|(most, least)| most - least <= 1), "{turns:?}");
@@ -123,11 +126,13 @@ fn waking_from_suspend_is_no_storm() {
     let mut schedule = Schedule::new(caps(1_000), Resume::default());
     schedule.replace((0..500).map(|m| assigned(m, 1, 60_000)).collect(), 0, i64::MAX, at(0));
     run(&mut schedule, 0, 100);
+
     schedule.handle_timeout(at(10 * 60_000 + 30_000));
     let (started, missed) = drain(&mut schedule);
     assert!(started.len() <= 2, "{} at once", started.len());
     assert!(missed.iter().all(|m| (m.first, m.last, m.reason) == (1, 9, MissedReason::Suspend)));
     assert_eq!(missed.len(), 500);
+
     let (slots, missed) = run(&mut schedule, 10 * 60_000 + 30_010, 20_000);
     assert_eq!(started.len() + slots.len(), 500, "paced, but all of them");
     assert!(missed.is_empty());
@@ -142,6 +147,7 @@ fn an_expired_set_is_idle_and_claims_nothing() {
     assert!(schedule.is_idle());
     assert_eq!(schedule.next_wakeup(), None);
     assert_eq!(schedule.complete_through(i64::MAX), Some(2_490));
+
     schedule.replace(vec![assigned(1, 1, 1_000)], 7_100, i64::MAX, at(7_100));
     let (started, missed) = drain(&mut schedule);
     assert_eq!(started[0].slot, 7);

@@ -1,4 +1,4 @@
-//! Clocks that step, slots that wait too long, and who has a slot when sets change.
+//! Tests for clock steps, slot expiry and handover between assignment sets.
 
 use super::*;
 use crate::limits::{HOLD_MS, LATE_WITHIN_MS};
@@ -7,7 +7,7 @@ const SECOND: i64 = 1_000;
 const HOUR: i64 = 3_600 * SECOND;
 const YEAR: i64 = 365 * 24 * HOUR;
 
-/// The boot clock goes on while control-plane time is set.
+/// Builds a `Now` with independent clocks, to simulate a step in control plane time.
 fn clocks(control_ms: i64, boot_ms: i64) -> Now {
     Now { control_ms, boot_ms }
 }
@@ -22,6 +22,7 @@ fn nobody_waits_for_time_that_was_taken_back() {
         run(&mut schedule, start, SECOND);
         run(&mut schedule, start + ahead, 2 * SECOND);
         assert_eq!(schedule.complete_through(i64::MAX), Some(start + ahead + 2 * SECOND));
+
         let back = start + 3 * SECOND;
         assert_eq!(schedule.complete_through(back), Some(back), "never ahead of the clock");
         schedule.handle_timeout(clocks(back, 3 * SECOND));
@@ -38,7 +39,8 @@ fn an_hour_back_is_a_step_like_any_other() {
     let start = YEAR;
     schedule.replace(vec![assigned(1, 1, 60 * SECOND)], start, i64::MAX, at(start));
     run(&mut schedule, start, 120 * SECOND);
-    // A check hangs while the clock is set, and what waits behind it is due in the future then.
+    // Step the clock back while a check hangs, so that the slot queued behind it is now in the
+    // future.
     schedule.handle_timeout(at(start + 180 * SECOND));
     let (hung, _) = drain(&mut schedule);
     schedule.handle_timeout(at(start + 241 * SECOND));
@@ -83,7 +85,7 @@ fn an_assignment_that_began_in_the_future_may_begin_now() {
     assert!(missed.is_empty());
 }
 
-/// Looks every second.
+/// Ticks the schedule once per second over the given range.
 fn pass(schedule: &mut Schedule<()>, seconds: std::ops::RangeInclusive<i64>) {
     seconds.for_each(|second| schedule.handle_timeout(at(second * SECOND)));
 }
@@ -92,7 +94,7 @@ fn pass(schedule: &mut Schedule<()>, seconds: std::ops::RangeInclusive<i64>) {
 fn what_waits_holds_nobody_up_for_long() {
     let caps = Caps { in_flight: 8, per_target: 1 };
     let mut schedule = Schedule::new(caps, Resume::default());
-    // 1 and 4 watch one host, which hangs.
+    // Monitors 1 and 4 share a host, which hangs.
     let set = vec![assigned(1, 1, 60 * SECOND), assigned(4, 1, 60 * SECOND)];
     schedule.replace(set, 0, i64::MAX, at(0));
     let (hung, _) = drain(&mut schedule);
@@ -101,6 +103,7 @@ fn what_waits_holds_nobody_up_for_long() {
     let (next, _) = drain(&mut schedule);
     pass(&mut schedule, 10..=60);
     assert_eq!(schedule.complete_through(60_000), Some(-1), "one check of a minute hangs");
+
     pass(&mut schedule, 61..=69);
     schedule.handle_finished(next[0].ticket, Outcome::Fail, at(69_000));
     let (third, missed) = drain(&mut schedule);
@@ -108,15 +111,17 @@ fn what_waits_holds_nobody_up_for_long() {
     pass(&mut schedule, 70..=79);
     assert!(drain(&mut schedule).1.is_empty());
     assert_eq!(schedule.next_wakeup(), Some(60_000 + HOLD_MS));
+
     schedule.handle_timeout(at(60_000 + HOLD_MS));
     let (_, missed) = drain(&mut schedule);
     let lost: Vec<_> = missed.iter().map(|m| (m.monitor, m.first, m.last, m.reason)).collect();
     let other = if third[0].monitor.as_u128() == 1 { 4 } else { 1 };
     assert_eq!(lost, [(Uuid::from_u128(other), 1, 1, MissedReason::Overload)]);
+
     pass(&mut schedule, 81..=110);
     schedule.handle_finished(third[0].ticket, Outcome::Fail, at(110_000));
     assert_eq!(schedule.complete_through(110_000), Some(110_000));
-    // It kept its place: the next turn is its own.
+    // The monitor whose slot expired kept its queue position, so it runs next.
     pass(&mut schedule, 111..=120);
     let (fourth, _) = drain(&mut schedule);
     assert_eq!(fourth[0].monitor.as_u128(), other);
@@ -135,6 +140,7 @@ fn after_a_sleep_a_daily_check_is_made_and_nobody_is_unheard_for_long() {
     schedule.replace((0..COUNT).map(of).collect(), 0, i64::MAX, at(0));
     run(&mut schedule, 0, 300);
     drain(&mut schedule);
+
     let woken = 30 * HOUR + 10;
     let (mut daily, mut started) = (BTreeSet::new(), 0);
     for now in (woken..woken + HOLD_MS + 10).step_by(10) {
@@ -150,6 +156,7 @@ fn after_a_sleep_a_daily_check_is_made_and_nobody_is_unheard_for_long() {
         let share = (now - woken) * COUNT as i64 / LATE_WITHIN_MS;
         assert!(started as i64 <= share + 1_000, "no storm: {started} by {}", now - woken);
     }
+
     assert_eq!(daily.len() as u128, COUNT / 5, "each of them");
     let now = woken + HOLD_MS + 10;
     assert!(schedule.complete_through(now) >= Some(now - SECOND));
@@ -176,10 +183,11 @@ fn a_monitor_that_goes_ends_where_its_successor_begins() {
     let mut schedule = Schedule::new(caps(8), Resume::default());
     schedule.replace(vec![assigned(1, 1, SECOND), assigned(2, 1, SECOND)], 0, i64::MAX, at(0));
     run(&mut schedule, 0, 5_500);
-    // Made at 5.6 s, so that others begin after 6.6 s, and here after 0.2 s.
+    // The set is issued at 5.6 s and arrives 0.2 s later. Successors take over after 6.6 s.
     let second = Assigned { first_slot: 7, ..assigned(2, 2, SECOND) };
     schedule.replace(vec![second], 5_600, i64::MAX, at(5_800));
     assert_eq!(schedule.assignments(), 1);
+
     let mut seen = Vec::new();
     for now in 5_800..9_500 {
         schedule.handle_timeout(at(now));
@@ -200,7 +208,8 @@ fn a_set_that_travelled_long_leaves_no_slot_untold() {
     let set = vec![assigned(1, 1, SECOND), assigned(2, 1, SECOND)];
     schedule.replace(set, 0, i64::MAX, at(0));
     let (first, _) = drain(&mut schedule);
-    // The second waits behind the first, and the next look comes with the new set.
+    // The second monitor is queued behind the first, and there is no tick until the new set
+    // arrives.
     schedule.replace(Vec::new(), 2_600, i64::MAX, at(20_000));
     let (_, missed) = drain(&mut schedule);
     let told: BTreeSet<_> = (missed.iter())
