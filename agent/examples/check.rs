@@ -1,7 +1,7 @@
-//! Checks monitors without a control plane, for `testing/harness/servers/`.
+//! Runs checks without a control plane. Used by `testing/harness/servers/`.
 //!
-//! Each line of standard input is a monitor in JSON. Each line of standard output has the outcome,
-//! the reason and the message of one check. The argument is the only private network to reach.
+//! Reads one JSON monitor per line from standard input, and prints each check's outcome, reason and
+//! message on one line. The argument is the only private network that checks may reach.
 
 use anyhow::{Context, anyhow};
 use hyperverge_agent::probe::{CheckId, Prepared, ProbeContext, ProbeSettings};

@@ -1,4 +1,4 @@
-//! Where the control plane is, as far as this agent knows.
+//! The control plane addresses known to this agent.
 
 use crate::config::Transport;
 use hyperverge_agent_core::routes::{Route, Routes};
@@ -6,7 +6,7 @@ use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::token::EnrollmentToken;
 use serde::{Deserialize, Serialize};
 
-/// The addresses of the token, or of the control plane's newest statement.
+/// Control plane addresses, from the enrolment token or the control plane's latest announcement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownAddresses {
     /// `host:port` of each gateway.
@@ -15,11 +15,11 @@ pub struct KnownAddresses {
     /// The control plane's `public_url`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// The address or URL of the last session. It stays until another one has worked.
+    /// The address or URL of the last successful session. Kept until a different address succeeds.
     #[serde(default, rename = "last_address", skip_serializing_if = "Option::is_none")]
     pub last: Option<String>,
-    /// The gateways that the token named, if a statement has changed `quic`. They stay as
-    /// fallbacks, because a gateway may advertise only itself.
+    /// The gateways from the enrolment token, saved when an announcement replaces `quic`. They
+    /// remain as fallbacks, because a gateway may advertise only itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub token_addresses: Vec<String>,
 }
@@ -30,7 +30,8 @@ impl KnownAddresses {
         Self { quic, url, last: None, token_addresses: Vec::new() }
     }
 
-    /// Takes what a statement names, and keeps the rest. Returns whether anything has changed.
+    /// Applies addresses announced by the control plane, ignoring empty values. Returns `true` if
+    /// anything changed.
     pub fn learn(&mut self, quic: Vec<String>, url: Option<String>) -> bool {
         let before = self.clone();
         if !quic.is_empty() && quic != self.quic {
@@ -45,12 +46,12 @@ impl KnownAddresses {
         *self != before
     }
 
-    /// Gives `routes` those that `transport` allows.
+    /// Replaces `routes` with the known addresses that `transport` allows.
     pub fn fill(&self, routes: &mut Routes, agent_id: AgentId, transport: Transport) {
         let is_allowed = |route: &Route| match transport {
             Transport::Auto => true,
             Transport::Quic => !route.is_websocket(),
-            // An enrolment without a URL learns it over QUIC.
+            // An agent that enrolled without a URL needs QUIC to discover it.
             Transport::Websocket => route.is_websocket() || self.url.is_none(),
         };
         let advertised = self.quic.iter().chain(&self.url).map(|address| Route::of(address));
@@ -59,7 +60,7 @@ impl KnownAddresses {
         routes.replace(agent_id.as_bytes(), advertised.filter(is_allowed).collect(), fallbacks);
     }
 
-    /// New routes with those that `transport` allows.
+    /// Builds a route list from the known addresses that `transport` allows.
     pub fn routes(&self, agent_id: AgentId, transport: Transport) -> Routes {
         let mut routes = Routes::default();
         self.fill(&mut routes, agent_id, transport);

@@ -1,5 +1,5 @@
-//! `allow NETWORK…`: adds networks to `egress.allow` in the configuration file, and keeps the rest
-//! of its text.
+//! The `allow` command, which adds networks to `egress.allow` while preserving the rest of the
+//! configuration file.
 
 use crate::config::Egress;
 use anyhow::{Context, ensure};
@@ -17,23 +17,25 @@ struct Section {
     allow: Option<Spanned<Vec<String>>>,
 }
 
-/// Each argument may have several networks, with commas between them.
+/// Adds networks to the configuration file at `path`. Each argument may be a comma-separated list.
 pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let networks = arguments.iter().flat_map(|argument| argument.split(',')).map(str::trim);
     let allow: Vec<String> = networks.filter(|it| !it.is_empty()).map(str::to_owned).collect();
     ensure!(!allow.is_empty(), "name an address or a network, such as 10.0.0.0/8");
     Egress { allow: allow.clone(), ..Egress::default() }.policy()?;
+
     let place = path.display();
     let cannot = || format!("cannot edit {place}, which usually needs root");
     let text = std::fs::read_to_string(path).with_context(cannot)?;
     let changed = allow.iter().try_fold(text, |text, network| with_network(text, network));
     let changed = changed.with_context(|| format!("edit `[egress] allow` in {place} by hand"))?;
-    // Written in place, the file keeps its owner and its mode.
+    // Write in place to preserve the file's owner and permissions.
     std::fs::write(path, changed).with_context(cannot)
 }
 
 fn allowed(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> {
-    // The parser's whole message quotes the line, which may have a password.
+    // Use only the short error message, because the full error quotes the line, which may contain a
+    // password.
     let file: File = toml::from_str(text).map_err(|it| anyhow::anyhow!("{}", it.message()))?;
     Ok(file.egress.and_then(|section| section.allow))
 }
@@ -51,6 +53,7 @@ fn with_network(mut text: String, network: &str) -> anyhow::Result<String> {
         }
         None => text.push_str(&format!("\n[egress]\n{line}\n")),
     }
+
     ensure!(allowed(&text)?.as_ref().is_some_and(has_it), "the file has an unusual layout");
     Ok(text)
 }

@@ -1,8 +1,8 @@
-//! `run`: starts the parts of the agent, and stops them in order.
+//! The `run` command, which starts the agent's components and shuts them down in order.
 //!
-//! To stop, the agent hands its monitors over, and then starts no more checks. Running ones finish,
-//! or their slots are reported as missed. All results are sealed, and sent as far as time allows.
-//! The rest stays in the spool for the next start, as after a crash.
+//! On shutdown, the agent hands over its monitors and then stops starting checks. Running checks
+//! either finish or are reported as missed. All results are spooled, and sent if time allows.
+//! Anything unsent is delivered after the next start, just as after a crash.
 
 use crate::assignments::store;
 use crate::config::Config;
@@ -25,7 +25,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-/// Runs the agent until `stop`.
+/// Runs the agent until `stop` is cancelled.
 pub async fn run<P: Prober>(
     config: &Config,
     prober: Arc<P>,
@@ -43,6 +43,7 @@ pub async fn run<P: Prober>(
         boot_id,
         metrics.clone(),
     )?;
+
     let (inputs_tx, inputs) = mpsc::channel(limits::ENGINE_QUEUE);
     let set_version = cached_set(config, &enrolled, boot_id, &inputs_tx).await;
     let engine = Engine::new(
@@ -57,6 +58,7 @@ pub async fn run<P: Prober>(
         },
         prober,
     );
+
     let connector = Connector::new(config, key, &enrolled);
     let (leave, leave_requests) = mpsc::channel(1);
     let link = LinkTask::new(
@@ -75,11 +77,13 @@ pub async fn run<P: Prober>(
         },
         found,
     );
+
     let (link_stop, server_stop) = (CancellationToken::new(), CancellationToken::new());
     let mut engine = tokio::spawn(engine.run(inputs));
     let link = link.spawn(link_stop.clone()).context("cannot start the link")?;
     let server =
         tokio::spawn(server::serve(listener, status.clone(), metrics, server_stop.clone()));
+
     let crashed = stop.run_until_cancelled(&mut engine).await.is_some();
     if crashed {
         error!("the engine stopped unexpectedly");
@@ -88,11 +92,13 @@ pub async fn run<P: Prober>(
         hand_over(&leave, &status).await;
         stop_engine(&inputs_tx, engine).await;
     }
+
     link_stop.cancel();
     let _joined = link.await;
     spool.shut_down().await;
     server_stop.cancel();
     server.abort();
+
     ensure!(!crashed, "the engine stopped unexpectedly");
     info!("stopped");
     Ok(())
@@ -112,7 +118,7 @@ fn caps(config: &Config) -> Caps {
     }
 }
 
-/// Opens the port for health and metrics, and logs the start with its address.
+/// Binds the health and metrics listener, and logs the startup message.
 async fn listen(config: &Config, enrolled: &Enrolled) -> anyhow::Result<TcpListener> {
     let listener = server::bind(config).await?;
     info!(
@@ -125,8 +131,8 @@ async fn listen(config: &Config, enrolled: &Enrolled) -> anyhow::Result<TcpListe
     Ok(listener)
 }
 
-/// Gives the engine the set on disk, so that a restarted agent continues without the control plane.
-/// Returns the set's version, or 0.
+/// Sends the cached assignment set to the engine, so that a restarted agent works without the
+/// control plane. Returns the set's version, or 0 if there is none.
 async fn cached_set(
     config: &Config,
     enrolled: &Enrolled,
@@ -137,7 +143,7 @@ async fn cached_set(
     match store::load(&config.state_dir, keys, agent_id, boot_id, clock::boot_ms()) {
         Ok(Some((set, life))) => {
             let version = set.version;
-            // Nothing else uses the queue yet, so it has room.
+            // This can't block, because nothing else is using the channel yet.
             let _sent = engine.send(Input::Set(Arc::new(set), life)).await;
             version
         }

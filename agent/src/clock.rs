@@ -1,45 +1,47 @@
-//! The only place where this crate reads clocks and random numbers.
+//! All access to clocks and randomness in this crate goes through this module.
 //!
-//! Slots are dated by the boot clock plus an offset (`hyperverge_agent_core::clock`), because that
-//! clock runs during sleep and is never set. The monotonic clock measures durations. The wall clock
-//! never dates a result.
+//! Slots are timed with the boot clock plus an offset (see `hyperverge_agent_core::clock`), because
+//! the boot clock runs during suspend and is never adjusted. Durations use the monotonic clock. The
+//! wall clock is never used to timestamp results.
 
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use rustix::time::{ClockId, clock_gettime};
 use std::time::{Duration, Instant};
 
-/// The monotonic clock. Use it for durations, never for dates.
+/// Reads the monotonic clock. Use this for durations, never for timestamps.
 #[expect(clippy::disallowed_methods, reason = "this is where the clock is read")]
 pub fn monotonic() -> Instant {
     Instant::now()
 }
 
-/// The host's wall clock, in Unix milliseconds. It is reported so that people see its error. It
-/// only dates certificates, as long as control-plane time is unknown (`crate::control_time`).
+/// Returns the wall clock time in milliseconds since the Unix epoch.
+///
+/// This is reported so that users can see clock skew. Its only other use is validating certificates
+/// until control plane time is known (see `crate::control_time`).
 pub fn wall_ms() -> i64 {
     i64::try_from(wall().as_millis()).unwrap_or(i64::MAX)
 }
 
-/// The host's wall clock since the Unix epoch, unrounded. The kernel uses it for the time stamps of
-/// packets.
+/// Returns the wall clock time since the Unix epoch, at full precision. Kernel packet timestamps
+/// use this clock.
 #[expect(clippy::disallowed_methods, reason = "this is where the clock is read")]
 pub fn wall() -> Duration {
     std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default()
 }
 
-/// Microseconds since the host started, including sleep.
+/// Returns the microseconds since boot, including time spent suspended.
 pub fn boot_us() -> i64 {
     let time = clock_gettime(ClockId::Boottime);
     time.tv_sec.saturating_mul(1_000_000).saturating_add(time.tv_nsec / 1_000)
 }
 
-/// Milliseconds since the host started, including sleep.
+/// Returns the milliseconds since boot, including time spent suspended.
 pub fn boot_ms() -> i64 {
     boot_us() / 1_000
 }
 
-/// The same moment on the boot clock and on the monotonic clock, which stops while the host sleeps.
+/// Simultaneous readings of the boot clock and the monotonic clock, which stops during suspend.
 #[derive(Debug, Clone, Copy)]
 pub struct Moment {
     pub boot_us: i64,
@@ -51,7 +53,7 @@ impl Moment {
         Self { boot_us: boot_us(), monotonic: monotonic() }
     }
 
-    /// How long the host slept between this moment and the `later` one.
+    /// Returns how long the host was suspended between this reading and `later`.
     pub fn slept_until(&self, later: &Self) -> Duration {
         let passed = later.boot_us.saturating_sub(self.boot_us).max(0);
         let awake = later.monotonic.saturating_duration_since(self.monotonic);
@@ -59,8 +61,10 @@ impl Moment {
     }
 }
 
-/// The kernel's boot id. Without one, a random id for this process: then a restarted agent has no
-/// control-plane time until it meets the control plane, which is safe.
+/// Returns the kernel's boot ID, or a random ID if it is unavailable.
+///
+/// The fallback is safe: a restarted agent just has to resynchronise its clock with the control
+/// plane.
 pub fn kernel_boot_id() -> [u8; 16] {
     let text = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     match uuid::Uuid::parse_str(text.trim()) {
@@ -69,12 +73,12 @@ pub fn kernel_boot_id() -> [u8; 16] {
     }
 }
 
-/// The same moment on the monotonic clock and on the wall clock (since the Unix epoch). With it,
-/// the kernel's time stamps of packets become durations.
+/// Reads the monotonic clock and the wall clock together, for converting kernel packet timestamps
+/// into durations.
 pub fn both() -> (Instant, Duration) {
     let mut best: Option<(Duration, Instant, Duration)> = None;
-    // An interruption between two readings would shift all time stamps, so the closest pair is
-    // used.
+    // Preemption between the two reads would skew every timestamp, so retry and keep the closest
+    // pair.
     for _ in 0..BOTH_ATTEMPTS {
         let (before, wall) = (monotonic(), wall());
         let apart = monotonic().saturating_duration_since(before);
@@ -89,15 +93,15 @@ pub fn both() -> (Instant, Duration) {
 }
 
 const BOTH_ATTEMPTS: u32 = 4;
-/// Two uninterrupted readings take less than this.
+/// Upper bound on the time between two clock reads when the thread isn't preempted.
 const BOTH_APART: Duration = Duration::from_micros(5);
 
-/// Sixteen random bytes.
+/// Generates a random 128-bit ID.
 pub fn random_id() -> [u8; 16] {
     rand::RngExt::random(&mut rng())
 }
 
-/// A random number generator with a seed from the system.
+/// Returns a random number generator seeded from system entropy.
 #[expect(clippy::disallowed_methods, reason = "this is where entropy is read")]
 pub fn rng() -> StdRng {
     StdRng::from_rng(&mut rand::rng())

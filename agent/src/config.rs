@@ -1,7 +1,8 @@
-//! The configuration: `agent.toml`, then the environment, then flags.
+//! Agent configuration, layered from `agent.toml`, environment variables and flags, in increasing
+//! precedence.
 //!
-//! To add a key, add a field with its default here, its rule to [`Config::check`], and a line to
-//! the packaged `agent.toml`.
+//! To add a setting, add a field and its default here, validate it in [`Config::validate`], and
+//! document it in the packaged `agent.toml`.
 
 mod egress;
 mod link;
@@ -16,10 +17,10 @@ use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-/// The configuration file if none is named. It may be absent.
+/// The default configuration file, which is allowed to be missing.
 pub const DEFAULT_FILE: &str = "/etc/hyperverge/agent.toml";
 
-/// Why the configuration is refused.
+/// An error loading or validating the configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     #[error("cannot read {path}")]
@@ -32,7 +33,7 @@ pub enum ConfigError {
     Several(Vec<Self>),
 }
 
-/// All settings.
+/// The agent's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
@@ -55,49 +56,50 @@ pub struct Server {
     pub listen: String,
 }
 
-/// What checks may use of this host.
+/// Limits on the host resources that checks may use.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Limits {
     pub max_probes_in_flight: u32,
-    /// Checks of one host at once. The default is a quarter of all, so that a host with many
-    /// monitors that hangs leaves room for others. Each of its monitors is still checked within
-    /// minutes.
+    /// Maximum concurrent checks per target host.
+    ///
+    /// Defaults to a quarter of the overall limit, so that a hanging host with many monitors leaves
+    /// capacity for others, while each of its own monitors is still checked within minutes.
     pub max_probes_per_target: u32,
     pub spool_bytes: u64,
     pub spool_age: Span,
 }
 
-/// Certificate authorities that checks trust, besides the public ones and those of the host.
+/// Extra CAs for checks to trust, in addition to the public roots and the host's trust store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
-    /// A PEM file, or empty.
+    /// Path to a PEM file, or empty for none.
     pub ca_file: String,
 }
 
-/// Checks of `kind: domain`.
+/// Settings for domain checks (`kind: domain`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Domains {
-    /// The URL of the list of registries, or empty for the built-in one.
+    /// URL of the RDAP registry list, or empty to use the built-in list.
     pub registries: String,
 }
 
-/// Threads of the agent.
+/// Async runtime settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Runtime {
-    /// At most one thread for each usable CPU. With 1, one thread does everything except disk
-    /// access.
+    /// Number of worker threads, capped at the number of available CPUs. With 1, everything except
+    /// disk I/O runs on a single thread.
     pub workers: u32,
 }
 
-/// Logging.
+/// Logging settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Log {
-    /// A level from `trace` to `error`, or a filter as for `env_logger`.
+    /// A level from `trace` to `error`, or an `env_logger`-style filter.
     pub level: String,
     pub format: LogFormat,
 }
@@ -133,7 +135,7 @@ impl Default for Config {
 }
 
 impl Config {
-    /// Reads `file`, or the default one if it exists, and applies the environment to it.
+    /// Loads `file`, or the default file if it exists, and applies environment overrides.
     pub fn load(file: Option<&Path>) -> Result<Self, ConfigError> {
         let named = file.is_some();
         let path = file.unwrap_or(Path::new(DEFAULT_FILE));
@@ -157,13 +159,14 @@ impl Config {
             proxies.read(&name, &text);
             match name.as_str() {
                 "LOG_LEVEL" => overrides.insert(0, Override::new("log.level", text, name)),
-                // The agent's own variable has priority, so that other programs can use `PORT` in
-                // the same environment.
+                // `WORKER_PORT` takes precedence, so that another process in the same environment
+                // can use `PORT`.
                 "PORT" => port = port.or(Some(text)),
                 "WORKER_PORT" => port = Some(text),
                 _ => overrides.extend(Override::from_env(&name, &text)),
             }
         }
+
         let found = lay::<Self>(file_name, file, &overrides);
         let mut config = found.settings;
         config.link.environment = proxies;
@@ -172,13 +175,14 @@ impl Config {
         if let Some(port) = port {
             problems.extend(config.set_port(&port).err());
         }
+
         config.check(&mut problems);
         if problems.is_empty() { Ok(config) } else { Err(ConfigError::Several(problems)) }
     }
 
     fn set_port(&mut self, text: &str) -> Result<(), ConfigError> {
         let port: u16 = text.trim().parse().map_err(|_| rule("PORT", "must be a port number"))?;
-        // `check` reports an address that cannot be read.
+        // Ignore an invalid listen address here, because `validate` reports it.
         if let Ok(mut listen) = self.listen() {
             listen.set_port(port);
             self.server.listen = listen.to_string();
@@ -186,7 +190,7 @@ impl Config {
         Ok(())
     }
 
-    /// The address of the local listener.
+    /// Parses the address of the local listener.
     pub fn listen(&self) -> Result<SocketAddr, ConfigError> {
         self.server
             .listen
@@ -194,7 +198,7 @@ impl Config {
             .map_err(|_| rule("server.listen", "must be an address and a port: 127.0.0.1:4001"))
     }
 
-    /// Adds every broken rule to `problems`.
+    /// Validates all settings, appending any errors to `problems`.
     fn check(&self, problems: &mut Vec<ConfigError>) {
         problems.extend(self.listen().err());
         problems.extend(self.egress.policy().err());
@@ -205,6 +209,7 @@ impl Config {
                 .err()
                 .map(|error| rule("log.level", error.to_string())),
         );
+
         let Limits { max_probes_in_flight, max_probes_per_target, spool_bytes, spool_age } =
             &self.limits;
         let (probes, registries) = (1..=100_000, self.domains.registries.trim());
@@ -305,6 +310,7 @@ mod tests {
             let error = load(file, &[]).expect_err(file);
             assert!(error.to_string().contains(says), "{file}: {error}");
         }
+
         let several = load("state_dir = \"x\"\n[runtime]\nworkers = 0\n[egress]\nalow = []", &[]);
         let text = several.expect_err("three errors").to_string();
         assert_eq!(text.lines().count(), 3, "{text}");

@@ -1,8 +1,8 @@
-//! The time of day that certificates are checked against.
+//! The time source for certificate validation.
 //!
-//! A host's wall clock may be wrong by years, and then every certificate would look expired or not
-//! yet valid. So certificates are checked against control-plane time. The wall clock serves only
-//! until the control plane has been reached once since the host started.
+//! A host's wall clock can be wrong by years, which would make every certificate appear expired or
+//! not yet valid. Certificates are therefore validated against control plane time. The wall clock
+//! is only used until the first contact with the control plane after boot.
 
 use crate::clock;
 use rustls::time_provider::TimeProvider;
@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 use std::time::Duration;
 
-/// The current time. Clones share the offset.
+/// A clock that follows control plane time. Clones share the same offset.
 #[derive(Debug, Clone)]
 pub struct ControlTime(Arc<AtomicI64>);
 
-/// Stands for an unknown offset. No real offset is as low.
+/// Sentinel for an offset that isn't known yet. No real offset can be this low.
 const UNKNOWN: i64 = i64::MIN;
 
 impl Default for ControlTime {
@@ -25,17 +25,17 @@ impl Default for ControlTime {
 }
 
 impl ControlTime {
-    /// Sets the offset: control-plane time minus boot clock, microseconds.
+    /// Sets the offset of control plane time from the boot clock.
     pub fn set_offset(&self, offset_us: i64) {
         self.0.store(offset_us, Relaxed);
     }
 
-    /// The current time in Unix seconds.
+    /// Returns the current time in seconds since the Unix epoch.
     pub fn unix_s(&self) -> i64 {
         self.unix_ms().div_euclid(1_000)
     }
 
-    /// The current time in milliseconds since 1970.
+    /// Returns the current time in milliseconds since the Unix epoch.
     pub fn unix_ms(&self) -> i64 {
         match self.0.load(Relaxed) {
             UNKNOWN => clock::wall_ms(),

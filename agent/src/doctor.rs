@@ -1,5 +1,5 @@
-//! `doctor`: checks everything that the agent needs, from the disk to its standing at the control
-//! plane, and names what fails. It changes nothing.
+//! The `doctor` command, which tests everything the agent needs, from disk access to its enrolment
+//! status on the control plane. It makes no changes.
 
 mod network;
 
@@ -10,7 +10,7 @@ use crate::probe::icmp::{self, Right};
 use crate::{clock, durable};
 use std::path::Path;
 
-/// The result for one layer.
+/// The result of diagnosing one layer, such as the disk or DNS.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub layer: &'static str,
@@ -18,11 +18,11 @@ pub struct Finding {
     pub says: String,
 }
 
-/// Whether a layer works.
+/// The outcome of a diagnostic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
     Ok,
-    /// It does not, but the agent works without it.
+    /// The diagnostic failed, but the agent can still run.
     Warn,
     Fail,
 }
@@ -45,7 +45,7 @@ fn bad(layer: &'static str, says: impl Into<String>) -> Finding {
     Finding { layer, mark: Mark::Fail, says: says.into() }
 }
 
-/// Checks all layers. Stops if the next one needs something that is missing.
+/// Runs all diagnostics, stopping early if a prerequisite is missing.
 pub async fn examine(config: &Config) -> Vec<Finding> {
     let mut findings = vec![disk(&config.state_dir), ping()];
     let key = match AgentKey::load(&config.state_dir) {
@@ -60,6 +60,7 @@ pub async fn examine(config: &Config) -> Vec<Finding> {
         }
     };
     findings.push(good("key", format!("agent {}", key.agent_id)));
+
     let enrolled = match identity::load_enrollment(&config.state_dir, &key) {
         Ok(Some(enrolled)) => enrolled,
         Ok(None) => {
@@ -72,6 +73,7 @@ pub async fn examine(config: &Config) -> Vec<Finding> {
         }
     };
     findings.push(good("token", format!("enrolled with a token for {}", enrolled.region)));
+
     findings.extend(network::examine(config, key, &enrolled).await);
     findings.push(clock_skew(&config.state_dir));
     findings
@@ -104,9 +106,11 @@ fn clock_skew(state_dir: &Path) -> Finding {
     if saved.boot_id != clock::kernel_boot_id() {
         return good("clock", "not compared yet: no session in this boot");
     }
+
     let control_ms = (clock::boot_us() + saved.offset_us) / 1_000;
     let skew_ms = clock::wall_ms() - control_ms;
-    // People read logs by the wall clock, and certificates may be checked against it.
+    // Skew matters because the wall clock timestamps logs, and may be used to validate
+    // certificates.
     if skew_ms.abs() > SKEW_MS {
         return bad("clock", format!("the wall clock is {skew_ms} ms off control-plane time"));
     }

@@ -1,5 +1,7 @@
-//! Small files that are complete or absent, also after a crash. They are written to another name,
-//! synced and renamed, and then the directory is synced.
+//! Atomic, crash-safe writes for small files.
+//!
+//! Data is written to a temporary file, which is synced and renamed into place. The directory is
+//! then synced too.
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -7,15 +9,15 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-/// Two replacements of the same file would use the same other name.
+/// Serialises writes, because concurrent writes to one path would share a temporary file.
 static REPLACING: Mutex<()> = Mutex::new(());
 
-/// Replaces the content of `path` by `bytes`. Only its owner may read the file.
+/// Atomically replaces the contents of `path`. The file is only readable by its owner.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     replace_with(path, &mut |file| file.write_all(bytes))
 }
 
-/// Like [`replace`], for contents that need not be in memory at once.
+/// Like [`replace`], but streams the contents through a callback.
 pub fn replace_with(
     path: &Path,
     write: &mut dyn FnMut(&mut File) -> io::Result<()>,
@@ -38,7 +40,8 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Makes a directory that only its owner may enter, or restricts an existing one.
+/// Creates a directory that only its owner can access, or tightens an existing directory's
+/// permissions.
 pub fn private_dir(path: &Path) -> io::Result<()> {
     if !path.is_dir() {
         DirBuilder::new().recursive(true).mode(0o700).create(path)?;
@@ -50,7 +53,7 @@ pub fn private_dir(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Reads a whole file. Returns `None` if there is none, and an error if it is larger than `limit`.
+/// Reads a file, returning `None` if it doesn't exist. Fails if it is larger than `limit` bytes.
 pub fn read(path: &Path, limit: u64) -> io::Result<Option<Vec<u8>>> {
     let file = match File::open(path) {
         Ok(file) => file,

@@ -1,9 +1,9 @@
-//! `enroll TOKEN`: makes the agent's key, registers it at the control plane, and stores what the
-//! token says.
+//! The `enroll` command, which generates the agent's key, registers it with the control plane and
+//! saves the enrolment.
 //!
-//! Every step can be repeated after a failure. The key is on disk before it is sent. The spool,
-//! whose numbers belong to the agent, exists before the enrolment is stored. A control plane that
-//! knows the key gives the same answer again.
+//! Every step is safe to retry. The key is saved before it is sent. The spool, which holds the
+//! agent's sequence numbers, is created before the enrolment is saved. Registering a known key
+//! again returns the same response.
 
 use crate::addresses::KnownAddresses;
 use crate::config::Config;
@@ -20,7 +20,7 @@ use hyperverge_protocol::identity::{AgentId, fingerprint};
 use hyperverge_protocol::token::{EnrollmentToken, TokenError};
 use hyperverge_protocol::wire::{EnrollRequest, StandingRequest, agent_frame};
 
-/// Why an enrolment failed.
+/// An error enrolling the agent.
 #[derive(Debug, thiserror::Error)]
 pub enum EnrollError {
     #[error("the token is not usable")]
@@ -61,7 +61,7 @@ pub struct Outcome {
     pub region: String,
 }
 
-/// Whether this host is enrolled at a control plane.
+/// Returns `true` if this host is enrolled with a control plane.
 pub fn is_enrolled(config: &Config) -> Result<bool, EnrollError> {
     let key = AgentKey::load_or_create(&config.state_dir)?;
     Ok(identity::load_enrollment(&config.state_dir, &key)?.is_some())
@@ -77,15 +77,18 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
     let routes = KnownAddresses::of(&token).routes(agent_id, config.link.transport);
     let connector = Connector { key: signing, pins: pins(&token), settings: config.link.clone() };
     let connect = || connector.connect(routes.attempts(clock::boot_ms()), None);
+
     let is_of_token = |key: &VerifyingKey| hex::encode(key) == token.assignment_key;
-    // With other keys, it is the same control plane only if it knows this agent.
+    // If the keys differ, the token is only for the same control plane if that control plane
+    // recognises this agent.
     let has_other_keys = before.is_some_and(|it| !it.assignment_keys.iter().any(is_of_token));
     let standing = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
-    // A rotated key that it does not know would enrol a second agent, with another id.
+    // Registering an unknown rotated key would create a second agent with a different ID.
     if (has_other_keys || is_rotated) && ask(connect().await?, standing).await?.is_err() {
         let error = if is_rotated { EnrollError::OtherAgent } else { EnrollError::Elsewhere };
         return Err(error(config.state_dir.clone()));
     }
+
     spool::create(&config.state_dir)?;
     let link = connect().await?;
     let request = EnrollRequest {
@@ -97,12 +100,13 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
         let code = refusal.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
         EnrollError::Refused(format!("{} ({code})", with_remedy(refusal.code(), &refusal.message)))
     })?;
+
     let region = enrolled.region;
     Enrollment::new(&token, region.clone(), agent_id).save(&config.state_dir)?;
     Ok(Outcome { agent_id, region })
 }
 
-/// The keys of the link in a token. Its parser has checked them.
+/// Decodes the token's link keys, which were already validated when the token was parsed.
 fn pins(token: &EnrollmentToken) -> Vec<VerifyingKey> {
     let key = |text: &String| {
         hex::decode(text).ok().and_then(|raw| hyperverge_protocol::identity::public_key(&raw).ok())

@@ -1,4 +1,5 @@
-//! Lets another agent of the region take over before this one stops, so that no check is missed.
+//! Hands monitors over to another agent in the region before shutdown, so that no checks are
+//! missed.
 
 use crate::limits;
 use crate::status::Status;
@@ -11,8 +12,8 @@ use tracing::info;
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// Announces the stop through `link`, and waits until this agent owns no more slots. Returns at
-/// once if nobody can take over.
+/// Announces the shutdown through `link`, and waits until this agent has no slots left. Returns
+/// immediately if no other agent can take over.
 pub(crate) async fn hand_over(link: &mpsc::Sender<oneshot::Sender<bool>>, status: &Status) {
     let (asker, answer) = oneshot::channel();
     if status.link().session.is_none() || link.try_send(asker).is_err() {
@@ -21,13 +22,16 @@ pub(crate) async fn hand_over(link: &mpsc::Sender<oneshot::Sender<bool>>, status
     if timeout(limits::STOP_ASK, answer).await != Ok(Ok(true)) {
         return;
     }
+
     let moved = async {
         while status.monitors.load(Relaxed) > 0 {
             sleep(POLL).await;
         }
     };
     let _some_stay = timeout(limits::STOP_HAND_OVER, moved).await;
-    // Slots that are due right after a new set still belong to this agent.
+
+    // Keep running briefly, because slots that are due just after the new set still belong to this
+    // agent.
     sleep(SET_LEAD + POLL).await;
     info!(left = status.monitors.load(Relaxed), "monitors are handed over");
 }

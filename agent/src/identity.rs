@@ -1,7 +1,7 @@
-//! The control plane that the agent belongs to.
+//! Stores the agent's enrolment with its control plane.
 //!
-//! `enrollment.json` has what the token said (addresses, the link's keys, the assignment key), but
-//! not its secret. Signed statements of the control plane change it later.
+//! `enrollment.json` contains the addresses, link keys and assignment key from the token, but not
+//! the token's secret. It is updated by signed announcements from the control plane.
 
 use crate::addresses::KnownAddresses;
 use crate::key::AgentKey;
@@ -15,11 +15,11 @@ use std::path::{Path, PathBuf};
 
 const ENROLLMENT_FILE: &str = "enrollment.json";
 
-/// What to do on a host without an enrolment.
+/// Error message for commands that require an enrolment.
 pub const NOT_ENROLLED: &str =
     "this agent is not enrolled; run `hyperverge-agent enroll TOKEN` first";
 
-/// Why the identity cannot be used.
+/// An error loading or saving the agent's key or enrolment.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     #[error("cannot read or write {path}")]
@@ -38,20 +38,20 @@ pub(crate) fn file_error(path: &Path) -> impl FnOnce(io::Error) -> IdentityError
     |source| IdentityError::File { path: path.to_owned(), source }
 }
 
-/// What is stored about an enrolment.
+/// The contents of `enrollment.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Enrollment {
     #[serde(flatten)]
     pub addresses: KnownAddresses,
-    /// Raw public keys that the link may present, in hexadecimal.
+    /// Hex-encoded raw public keys that the control plane may present in the TLS handshake.
     pub link_keys: Vec<String>,
-    /// The newest key that signs assignment sets, in hexadecimal.
+    /// The latest key for signing assignment sets, hex-encoded.
     pub assignment_key: String,
-    /// Earlier ones that are not retired yet.
+    /// Earlier assignment keys that haven't been retired yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub old_assignment_keys: Vec<String>,
     pub region: String,
-    /// The agent's id, 64 hexadecimal digits.
+    /// The agent's ID, as 64 hex digits.
     pub agent_id: String,
 }
 
@@ -62,19 +62,19 @@ pub struct Enrolled {
     pub region: String,
     pub addresses: KnownAddresses,
     pub pins: Vec<VerifyingKey>,
-    /// The oldest comes first.
+    /// Trusted keys for assignment sets, oldest first.
     pub assignment_keys: Vec<VerifyingKey>,
 }
 
 impl Enrolled {
-    /// Whether both trust the same keys of the control plane.
+    /// Returns `true` if both enrolments trust the same control plane keys.
     pub fn has_keys_of(&self, other: &Self) -> bool {
         self.pins == other.pins && self.assignment_keys == other.assignment_keys
     }
 }
 
 impl Enrollment {
-    /// Takes the data of `token` for this agent.
+    /// Creates an enrolment from the addresses and keys in `token`.
     pub fn new(token: &EnrollmentToken, region: String, agent_id: AgentId) -> Self {
         Self {
             addresses: KnownAddresses::of(token),
@@ -86,7 +86,7 @@ impl Enrollment {
         }
     }
 
-    /// Decodes the keys.
+    /// Validates the enrolment and decodes its keys.
     pub fn keys(&self) -> Result<Enrolled, String> {
         let key = |text: &String| {
             let raw = hex::decode(text).map_err(|_| "a key is not hexadecimal".to_owned())?;
@@ -96,6 +96,7 @@ impl Enrollment {
         if self.addresses.quic.is_empty() || self.link_keys.is_empty() {
             return Err("addresses and link_keys must not be empty".to_owned());
         }
+
         let assignment_keys = self.old_assignment_keys.iter().chain([&self.assignment_key]);
         Ok(Enrolled {
             agent_id,
@@ -106,7 +107,7 @@ impl Enrollment {
         })
     }
 
-    /// Stores the record.
+    /// Writes the enrolment to `state_dir` atomically.
     pub fn save(&self, state_dir: &Path) -> Result<(), IdentityError> {
         let path = state_dir.join(ENROLLMENT_FILE);
         let record = |error: serde_json::Error| IdentityError::Record {
@@ -118,7 +119,8 @@ impl Enrollment {
     }
 }
 
-/// Loads the enrolment of the agent with `key`. Returns `None` if there is none.
+/// Loads the enrolment and checks that it matches `key`. Returns `None` if the host is not
+/// enrolled.
 pub fn load_enrollment(
     state_dir: &Path,
     key: &AgentKey,
@@ -145,8 +147,8 @@ fn read_enrollment(state_dir: &Path) -> Result<Option<Enrollment>, IdentityError
     record.map_err(|error| IdentityError::Record { path, rule: error.to_string() })
 }
 
-/// Stores what the agent has learned since `before`. Returns false and does nothing if the host has
-/// been enrolled again with other keys.
+/// Saves the changes from `before` to `after`. Returns `false` without writing if the host has
+/// since been re-enrolled with different keys.
 pub fn save_changes(
     state_dir: &Path,
     before: &Enrolled,
@@ -155,6 +157,7 @@ pub fn save_changes(
     let stored = read_enrollment(state_dir)?.and_then(|record| record.keys().ok());
     let is_same = |it: &Enrolled| it.agent_id == before.agent_id && it.has_keys_of(before);
     let Some(stored) = stored.filter(is_same) else { return Ok(false) };
+
     let addresses = if after.addresses == before.addresses { &stored } else { after };
     let mut assignment_keys: Vec<String> = after.assignment_keys.iter().map(hex::encode).collect();
     let record = Enrollment {

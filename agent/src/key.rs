@@ -1,7 +1,7 @@
-//! The agent's private key. It is made on this host and never leaves it.
+//! The agent's private key, which is generated on this host and never leaves it.
 //!
-//! The agent's id is the fingerprint of its first key. A later key has the id in the first line of
-//! its file, so that one rename replaces both.
+//! The agent's ID is the fingerprint of its original key. A rotated key stores the ID on the first
+//! line of its file, so that a single rename replaces the key and ID atomically.
 
 use crate::identity::{IdentityError, file_error};
 use crate::{clock, durable, limits};
@@ -15,7 +15,7 @@ const FILE: &str = "agent.key";
 const NEXT_FILE: &str = "agent-next.key";
 const ID_LINE: &str = "Agent: ";
 
-/// A private key, and the agent that it belongs to.
+/// An agent's ID and private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentKey {
     pub agent_id: AgentId,
@@ -34,7 +34,7 @@ impl AgentKey {
         read(&state_dir.join(FILE))
     }
 
-    /// Loads the agent's key, or makes and stores one.
+    /// Loads the agent's key, generating and saving a new key if there is none.
     pub fn load_or_create(state_dir: &Path) -> Result<Self, IdentityError> {
         durable::private_dir(state_dir).map_err(file_error(state_dir))?;
         match Self::load(state_dir)? {
@@ -45,7 +45,8 @@ impl AgentKey {
         }
     }
 
-    /// The key of an interrupted rotation, or a new one. It is stored beside this one.
+    /// Returns the key to rotate to, reusing the key from an interrupted rotation if there is one.
+    /// It is saved alongside the current key.
     pub fn next(&self, state_dir: &Path) -> Result<Self, IdentityError> {
         let path = state_dir.join(NEXT_FILE);
         match read(&path)?.filter(|next| next.agent_id == self.agent_id) {
@@ -54,7 +55,7 @@ impl AgentKey {
         }
     }
 
-    /// Replaces the agent's key by its next one.
+    /// Completes a rotation by replacing the current key file with the next key.
     pub fn use_next(state_dir: &Path) -> Result<(), IdentityError> {
         let path = state_dir.join(FILE);
         let renamed = std::fs::rename(state_dir.join(NEXT_FILE), &path);

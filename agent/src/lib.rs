@@ -1,15 +1,16 @@
 //! The HyperVerge agent: checks targets from one region and reports signed results.
 //!
-//! This crate does what `hyperverge_agent_core` decides. Its modules follow the steps of
-//! ARCHITECTURE.md:
+//! This crate performs the I/O for the state machines in `hyperverge_agent_core`. Its modules
+//! follow the steps in `ARCHITECTURE.md`:
 //!
-//! | step | module |
+//! | Step | Modules |
 //! |---|---|
 //! | 2 assignment | [`link`], [`assignments`] |
 //! | 3 check | [`engine`], [`runner`], [`probe`] |
 //! | 4 result | [`rows`], [`spool`], [`link`] |
 //!
-//! [`app`] puts them together. [`enroll`], [`allow`], [`rotate_key`] and [`doctor`] are other commands.
+//! Start reading at [`app`], which wires these together. [`enroll`], [`allow`], [`rotate_key`] and
+//! [`doctor`] implement the other subcommands.
 
 pub mod addresses;
 pub mod allow;
@@ -38,7 +39,7 @@ pub mod server;
 pub mod spool;
 pub mod status;
 
-/// The name of this host, or an empty text if the kernel has none.
+/// Returns this machine's hostname, or an empty string if none is set.
 pub fn host_name() -> String {
     let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
     name.chars().take(hyperverge_protocol::limits::SHORT_TEXT_BYTES / 4).collect()

@@ -1,90 +1,92 @@
-//! Limits of this crate. `hyperverge_agent_core::limits` has those of the decisions.
+//! Limits and timeouts for the agent's I/O. See `hyperverge_agent_core::limits` for those of the
+//! core logic.
 
 use std::time::Duration;
 
-/// Results that wait for the engine.
+/// Capacity of the channel that carries check results to the engine.
 pub const RESULTS_QUEUE: usize = 4_096;
-/// Results that the engine takes at once.
+/// Maximum number of results that the engine handles per loop iteration.
 pub const RESULTS_AT_ONCE: usize = 512;
-/// Rows in memory that wait for the disk. Beyond that, slots are reported as missed.
+/// Maximum number of rows buffered in memory before spooling. Beyond this, slots are reported as
+/// missed.
 pub const ROWS_WAITING: usize = 50_000;
-/// Messages that wait for the engine.
+/// Capacity of the engine's input channel.
 pub const ENGINE_QUEUE: usize = 64;
-/// Orders for confirmation checks that wait for a set in preparation.
+/// Maximum number of confirmation orders deferred while an assignment set is being prepared.
 pub const BURSTS_WAITING: usize = 256;
-/// Concurrent checks of unsaved monitors.
+/// Maximum number of concurrent test runs.
 pub const TRIALS: usize = 16;
-/// Concurrent route traces. Each has up to 30 sockets.
+/// Maximum number of concurrent traceroutes. Each uses up to 30 sockets.
 pub const TRACES: usize = 8;
-/// Commands that wait for the spool's thread.
+/// Capacity of the spool thread's command channel.
 pub const SPOOL_QUEUE: usize = 256;
-/// Sealed batches that stay in memory until they are acknowledged, so that they are seldom read
-/// from disk.
+/// Size of the in-memory cache of unacknowledged batches, which avoids most disk reads.
 pub const SPOOL_CACHE_BYTES: usize = 8 * 1024 * 1024;
-/// The largest valid record in a segment.
+/// Maximum size of a record in a spool segment.
 pub const RECORD_BYTES: usize = hyperverge_protocol::limits::FRAME_BYTES + 1_024;
-/// The interval for updates of the spool's meta file.
+/// How often the spool's metadata file is updated.
 pub const SPOOL_META_EVERY_MS: i64 = 10_000;
-/// Frames from the control plane that wait to be handled.
+/// Capacity of the queue of frames received from the control plane.
 pub const FRAMES_RECEIVED: usize = 64;
-/// Frames that wait to be written. Two places are reserved for heartbeats.
+/// Capacity of the queue of outgoing frames, including [`SEND_QUEUE_RESERVE`].
 pub const FRAMES_SENDING: usize = 16;
-/// See [`FRAMES_SENDING`].
+/// Number of entries in the outgoing frame queue that are reserved for heartbeats.
 pub const FRAMES_RESERVED: usize = 2;
 
-/// The timeout of a handshake with one address.
+/// Timeout for the handshake with a single address.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout of a lookup of one name.
+/// Timeout for a DNS lookup.
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
-/// Addresses of one name that are used.
+/// Maximum number of IP addresses to try per hostname.
 pub const ADDRESSES_PER_NAME: usize = 8;
-/// The time between attempts at two addresses of one name.
+/// Delay between connection attempts to successive IP addresses of one host.
 pub const ADDRESSES_APART: Duration = Duration::from_millis(250);
-/// The timeout for a WebSocket, with proxy and handshakes.
+/// Timeout for establishing a WebSocket, including the proxy tunnel and all handshakes.
 pub const WEBSOCKET_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the agent waits until the last frames of a connection are sent.
+/// How long to wait for the final frames to be sent when closing a connection.
 pub const FLUSH: Duration = Duration::from_secs(1);
-/// The timeout of a request without a session, such as an enrolment.
+/// Timeout for a one-off request outside a session, such as enrolment.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
-/// The first and the longest wait before a new connection.
+/// Initial reconnect backoff.
 pub const RECONNECT_FIRST: Duration = Duration::from_millis(200);
-/// See [`RECONNECT_FIRST`].
+/// Maximum reconnect backoff.
 pub const RECONNECT_CAP: Duration = Duration::from_secs(15);
-/// The wait after the control plane has refused this agent.
+/// Delay before reconnecting after the control plane has rejected this agent.
 pub const REJECTED_WAIT: Duration = Duration::from_secs(300);
 
-/// QUIC: the interval for pings. Some routers forget UDP connections after 20 to 30 s.
+/// QUIC keep-alive interval. Some routers drop idle UDP flows after 20 to 30 s.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(15);
-/// QUIC: the connection ends after this time without an answer, which is three pings.
+/// QUIC idle timeout, equal to three keep-alive intervals.
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
-/// QUIC: bytes of one stream that the control plane may send ahead.
+/// QUIC receive window per stream, in bytes.
 pub const STREAM_WINDOW: u32 = 1024 * 1024;
-/// QUIC: bytes of the connection that the control plane may send ahead.
+/// QUIC receive window for the whole connection, in bytes.
 pub const CONNECTION_WINDOW: u32 = 2 * 1024 * 1024;
-/// QUIC: bytes that the agent may send ahead.
+/// QUIC send window, in bytes.
 pub const SEND_WINDOW: u64 = 4 * 1024 * 1024;
 
-/// How long a stopping agent waits to hear whether another one takes over.
+/// How long to wait during shutdown for the control plane to say whether another agent can take
+/// over.
 pub const STOP_ASK: Duration = Duration::from_secs(2);
-/// How long it then waits until its monitors have moved.
+/// How long to wait during shutdown for monitors to be reassigned.
 pub const STOP_HAND_OVER: Duration = Duration::from_secs(8);
-/// How long running checks may continue after a stop.
+/// How long running checks may continue during shutdown.
 pub const STOP_PROBES: Duration = Duration::from_secs(5);
-/// How long the agent waits for acknowledgements after a stop.
+/// How long to wait for batch acknowledgements during shutdown.
 pub const STOP_LINK: Duration = Duration::from_secs(3);
-/// How long a check may exceed its timeout. Then it ends as `agent_fault`.
+/// How long a check may overrun its timeout before it is aborted with `agent_fault`.
 pub const PROBE_OVERTIME: Duration = Duration::from_secs(2);
-/// The longest wait of the engine's loop.
+/// Maximum time that the engine sleeps between loop iterations.
 pub const ENGINE_TICK_MS: i64 = 500;
-/// The interval for storing the clock's offset and the used life of the set.
+/// How often the clock offset and the assignment set's age are saved.
 pub const PERSIST_EVERY_MS: i64 = 30_000;
-/// The longest life of an assignment set.
+/// Maximum lifetime of an assignment set.
 pub const SET_LIFETIME_MS: u64 = 7 * 24 * 3600 * 1000;
-/// The largest cached assignment set that is read.
+/// Maximum size of the cached assignment set file.
 pub const SET_FILE_BYTES: u64 = 160 * 1024 * 1024;
-/// The latest valid time for anchors and slots, about the year 144 000.
+/// Upper bound for anchors and slot numbers. As a timestamp, this is around the year 144,000.
 pub const TIME_MS: i64 = 1 << 52;
-/// The largest configuration, token or state file that is read.
+/// Maximum size of a configuration, token or state file.
 pub const SMALL_FILE_BYTES: u64 = 1024 * 1024;
-/// The timeout of a request to the local listener.
+/// Timeout for requests to the agent's local HTTP listener.
 pub const HEALTHCHECK_TIMEOUT: Duration = Duration::from_secs(3);

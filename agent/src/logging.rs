@@ -1,12 +1,13 @@
-//! Starts logging: JSON lines on standard error, or text for people.
+//! Logging setup: JSON lines or human-readable text on standard error.
 
 use crate::config::{Log, LogFormat};
 use hyperverge_logging::{Format, Logging, LoggingError};
 
-/// Starts logging, once for each process. It ends when the returned value is dropped.
+/// Initialises logging, which stays active until the returned guard is dropped.
 ///
 /// # Errors
-/// When the level does not parse, or logging has started already.
+///
+/// Fails if the log level is invalid, or if logging has already been initialised in this process.
 pub fn start(log: &Log) -> Result<Logging, LoggingError> {
     let format = match log.format {
         LogFormat::Json => Format::Json,

@@ -1,4 +1,7 @@
-//! `hyperverge-agent`: see the library for what it does.
+//! The `hyperverge-agent` binary.
+//!
+//! Parses the command line, sets up the runtime and dispatches to the library crate. Start at
+//! `execute`, or at `app::run` for the agent itself.
 
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
@@ -19,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 #[derive(Debug, Parser)]
 #[command(name = "hyperverge-agent", version)]
 struct Arguments {
-    /// The configuration file. By default /etc/hyperverge/agent.toml.
+    /// Path to the configuration file. Defaults to /etc/hyperverge/agent.toml.
     #[arg(long, global = true, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(subcommand)]
@@ -30,35 +33,36 @@ struct Arguments {
 enum Command {
     /// Run checks and report results until stopped.
     Run,
-    /// Join a control plane with a token. `-` reads the token from standard input.
+    /// Enrol with a control plane using a token. Pass `-` to read the token from standard input.
     Enroll {
         token: String,
-        /// Do nothing if this host is enrolled already.
+        /// Do nothing if this host is already enrolled.
         #[arg(long)]
         once: bool,
     },
-    /// Let checks reach private addresses. It edits the configuration file, so run it as root.
+    /// Allow checks to reach private addresses. Run as root, because this edits the configuration
+    /// file.
     Allow {
-        /// An address or a network, such as 10.0.0.0/8.
+        /// An IP address or network, such as 10.0.0.0/8.
         #[arg(required = true, value_name = "NETWORK")]
         networks: Vec<String>,
     },
-    /// Give this agent a new key, while it runs or not. It keeps its id.
+    /// Replace this agent's key without changing its ID. Works whether or not the agent is running.
     RotateKey,
-    /// Check each step from the configuration to the control plane, and name the one that fails.
+    /// Diagnose problems, testing each step from the configuration to the control plane connection.
     Doctor,
-    /// Show the link, the monitors and the waiting results of the running agent. The exit code is
-    /// 1 if it has a problem.
+    /// Show the running agent's connection, monitors and unsent results. Exits with code 1 if there
+    /// is a problem.
     Status {
-        /// Print JSON.
+        /// Print the status as JSON.
         #[arg(long)]
         json: bool,
     },
-    /// Say whether the configuration is good, without starting.
+    /// Validate the configuration without starting the agent.
     CheckConfig,
-    /// Say whether the agent on this host is alive, by exit code.
+    /// Exit with code 0 if the agent on this host is alive.
     Healthcheck,
-    /// Write the manual pages into a folder.
+    /// Write the man pages to a directory.
     #[command(hide = true)]
     Man { folder: PathBuf },
 }
@@ -133,8 +137,8 @@ fn run(config: &Config) -> anyhow::Result<ExitCode> {
     let prober = Arc::new(RealProber::new(config)?);
     runtime(config)?.block_on(async {
         let stop = CancellationToken::new();
-        // With a handler, a spool that reaches the process's file size limit fails a write instead of
-        // ending the process.
+        // Handle SIGXFSZ, so that exceeding the file size limit fails the spool write instead of
+        // killing the process.
         let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
@@ -151,8 +155,8 @@ fn run(config: &Config) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// No more workers than CPUs this process may use: on one CPU, threads that hand
-/// each other work and wake each other up cost more than the checks' own code.
+/// Builds a runtime with at most one worker per available CPU. On a single CPU, handing work
+/// between threads costs more than the checks themselves.
 fn runtime(config: &Config) -> anyhow::Result<Runtime> {
     let cpus = std::thread::available_parallelism().map_or(1, usize::from);
     let workers = cpus.min(config.runtime.workers as usize);
@@ -171,7 +175,7 @@ fn status(config: &Config, json: bool) -> anyhow::Result<ExitCode> {
     Ok(if report.problems.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Asks the agent that runs on this host.
+/// Sends an HTTP request to the agent running on this host.
 fn request(config: &Config, path: &str) -> anyhow::Result<String> {
     let address = server::address(config)?;
     let answer = runtime(config)?.block_on(async {
@@ -187,7 +191,7 @@ fn read_token() -> anyhow::Result<String> {
     Ok(token)
 }
 
-/// Prints a line for people; a closed standard output is no reason to fail.
+/// Prints a line, ignoring errors such as a closed standard output.
 fn say(line: &str) {
     let _closed = writeln!(std::io::stdout(), "{line}");
 }

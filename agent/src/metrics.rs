@@ -1,8 +1,10 @@
-//! All metrics of the agent.
+//! The agent's Prometheus metrics.
 //!
-//! Labels have few values, and never name a monitor or a target. Every value has a series at 0 from
-//! the start, because `increase()` misses an event that creates its series. To add a metric, add a
-//! field, and a line with the unit in the name to [`Metrics::new`].
+//! Labels have low cardinality, and never identify a monitor or target. Every series is initialised
+//! to 0 at startup, because `increase()` misses the event that creates a series.
+//!
+//! To add a metric, add a field and register it in [`Metrics::new`], including the unit in its
+//! name.
 
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::missed::MissedReason;
@@ -16,67 +18,69 @@ use prometheus::{
 use std::time::Duration;
 use strum::VariantArray;
 
-/// Buckets in seconds for checks and their phases.
+/// Histogram buckets for check and phase durations, in seconds.
 const PROBE_SECONDS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 
-/// Every metric of the agent.
+/// Handles to all of the agent's metrics.
 #[derive(Debug)]
 pub struct Metrics {
     registry: Registry,
     checks: CheckMetrics,
     pub probes_in_flight: IntGauge,
-    /// Labels: reason (overload suspend stopped spool_full).
+    /// Labelled by `reason`: `overload`, `suspend`, `stopped` or `spool_full`.
     pub missed_slots_total: IntCounterVec,
     pub missed_slots_forgotten_total: IntCounter,
     pub assignments: IntGauge,
     pub assignment_set_version: IntGauge,
     pub assignment_sets_refused_total: IntCounter,
-    /// Labels: result (taken, or why it was refused).
+    /// Labelled by `result`: `taken` if accepted, otherwise the reason for rejection.
     pub burst_orders_total: IntCounterVec,
     pub link_up: IntGauge,
     pub link_connects_total: IntCounter,
     pub spool: SpoolMetrics,
 }
 
-/// Metrics that every check updates. Their labels are looked up once at the start, because a lookup
-/// for each check would be noticeable at 10,000 checks a second.
+/// Metrics updated by every check. Labels are resolved once at startup, because a lookup per check
+/// would be costly at 10,000 checks per second.
 #[derive(Debug)]
 struct CheckMetrics {
-    /// Indexed by [`outcome_place`].
+    /// Indexed by [`outcome_index`].
     executed: [IntCounter; OUTCOMES.len()],
     duration: Histogram,
-    /// In the order of [`PHASES`].
+    /// One histogram for each entry in [`PHASES`].
     phases: [Histogram; PHASES.len()],
 }
 
-/// Values of the label `outcome`.
+/// Values of the `outcome` label.
 const OUTCOMES: [&str; 5] = ["ok", "degraded", "fail", "policy", "unsupported"];
-/// Values of the label `phase`.
+/// Values of the `phase` label.
 const PHASES: [&str; 5] = ["resolve", "connect", "tls", "processing", "transfer"];
 
-/// Values of the label `result` for orders of bursts, besides those of [`BurstRefusal`].
+/// The `result` label for an accepted confirmation order. Most other values come from
+/// [`ConfirmationError`].
 pub const BURST_TAKEN: &str = "taken";
 pub const BURST_FORGED: &str = "forged";
 
-/// Values of the label `kind` for dropped results: plain successes, other results, and results that
-/// found no place in a batch.
+/// The `kind` label for a dropped routine success.
 pub const FOLDED_SUCCESS: &str = "success";
+/// The `kind` label for a dropped result that was not a routine success.
 pub const FOLDED_FAILURE: &str = "failure";
+/// The `kind` label for a result that was dropped because too many rows were waiting for a batch.
 pub const FOLDED_WAITING: &str = "waiting";
 
-/// Metrics of the spool.
+/// Metrics for the on-disk result spool.
 #[derive(Debug)]
 pub struct SpoolMetrics {
-    /// Labels: lane (live backlog).
+    /// Labelled by `lane`: `live` or `backlog`.
     pub batches_sealed_total: IntCounterVec,
-    /// Labels: lane.
+    /// Labelled by `lane`.
     pub batches_acknowledged_total: IntCounterVec,
     pub results_refused_total: IntCounter,
-    /// Labels: kind (success failure waiting).
+    /// Labelled by `kind`: `success`, `failure` or `waiting`.
     pub results_folded_total: IntCounterVec,
     pub bytes: IntGauge,
-    /// Labels: lane.
+    /// Number of unacknowledged batches, labelled by `lane`.
     pub batches: IntGaugeVec,
     pub corrupt_records_total: IntCounter,
 }
@@ -91,7 +95,7 @@ fn counter(registry: &Registry, name: &str, help: &str) -> IntCounter {
     add(registry, IntCounter::new(name, help))
 }
 
-/// Counters with a series at 0 for each of the `words`, which are the values of the label.
+/// Registers a labelled counter, and initialises a series for each label value.
 fn counters(
     registry: &Registry,
     name: &str,
@@ -118,7 +122,7 @@ fn gauges(
     metric
 }
 
-/// The label value of each variant.
+/// Maps enum variants to their label values.
 fn words<E: Copy>(variants: &[E], word: impl Fn(E) -> &'static str) -> Vec<&'static str> {
     variants.iter().map(|variant| word(*variant)).collect()
 }
@@ -134,7 +138,7 @@ fn seconds_by(registry: &Registry, name: &str, label: &str, help: &str) -> Histo
 }
 
 impl Metrics {
-    /// All metrics, with every counter at zero.
+    /// Creates and registers all metrics.
     pub fn new() -> Self {
         let registry = Registry::new();
         let r = &registry;
@@ -182,10 +186,11 @@ impl Metrics {
         }
     }
 
-    /// Counts a finished check.
+    /// Records the outcome and timings of a finished check.
     pub fn observe(&self, observation: &Observation, took: Duration) {
         self.checks.executed[outcome_place(observation.outcome)].inc();
         self.checks.duration.observe(took.as_secs_f64());
+
         let phases = &observation.phases;
         let took = [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
         for (histogram, phase) in self.checks.phases.iter().zip(took) {
@@ -195,7 +200,7 @@ impl Metrics {
         }
     }
 
-    /// Formats the metrics as text for Prometheus.
+    /// Renders the metrics in the Prometheus text format.
     pub fn render(&self) -> String {
         TextEncoder::new().encode_to_string(&self.registry.gather()).unwrap_or_default()
     }
@@ -264,7 +269,7 @@ impl Default for Metrics {
     }
 }
 
-/// The index of an outcome in [`OUTCOMES`].
+/// Returns the index of `outcome` in [`OUTCOMES`].
 fn outcome_place(outcome: Outcome) -> usize {
     match outcome {
         Outcome::Ok => 0,
@@ -289,8 +294,8 @@ mod tests {
         assert!(text.contains("probe_duration_seconds_count 1"), "{text}");
     }
 
-    /// Each line is a name, a kind and a label. Dashboards use them, and `increase()` needs each
-    /// series from the start.
+    /// Each line of the fixture lists a metric's name, type and label. Dashboards depend on these,
+    /// and `increase()` needs every series to exist from startup.
     #[test]
     fn released_metrics_keep_their_names_kinds_and_labels() {
         let metrics = Metrics::new();

@@ -1,4 +1,4 @@
-//! Lets the runner make checks with `crate::probe`.
+//! Implements the runner's `Prober` trait using `crate::probe`.
 
 use crate::config::{Config, ConfigError};
 use crate::probe::{CheckId, Prepared, ProbeContext, ProbeSettings, ProbeSetupError, trace};
@@ -9,7 +9,7 @@ use hyperverge_protocol::wire::TraceAnswer;
 use hyperverge_trust::{CaFileError, Roots};
 use std::net::SocketAddr;
 
-/// Why checks cannot be set up.
+/// An error that occurred while initialising the prober.
 #[derive(Debug, thiserror::Error)]
 pub enum ProberError {
     #[error(transparent)]
@@ -20,14 +20,14 @@ pub enum ProberError {
     Probe(#[from] ProbeSetupError),
 }
 
-/// Checks targets, as far as the host's configuration allows it.
+/// Runs checks against real targets, subject to the host's configuration.
 #[derive(Debug)]
 pub struct RealProber {
     context: ProbeContext,
 }
 
 impl RealProber {
-    /// Sets up what all checks share.
+    /// Creates a prober, initialising the state shared by all checks.
     pub fn new(config: &Config) -> Result<Self, ProberError> {
         let settings = ProbeSettings {
             egress: config.egress.policy()?,

@@ -1,7 +1,8 @@
-//! `rotate-key`: gives the agent a new key. Its id, its monitors and its waiting results stay.
+//! The `rotate-key` command, which replaces the agent's key while keeping its ID, monitors and
+//! spooled results.
 //!
-//! The control plane accepts both keys until the new one has connected. So the command can be
-//! repeated after a failure at any step. A running agent reads the new key when its session ends.
+//! The control plane accepts both keys until the new one is first used, so the command can be
+//! retried after a failure at any step. A running agent loads the new key when its session ends.
 
 use crate::config::Config;
 use crate::key::AgentKey;
@@ -15,7 +16,7 @@ use hyperverge_protocol::wire::{NextKey, RefusalCode, StandingRequest, agent_fra
 use prost::Message;
 use std::os::unix::fs::MetadataExt;
 
-/// Replaces the key, and returns the new one.
+/// Replaces the agent's key and returns the new key.
 pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
     let state_dir = &config.state_dir;
     let (key, enrolled) = identity::load(state_dir)?.context(identity::NOT_ENROLLED)?;
@@ -24,6 +25,7 @@ pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
         "run this as the owner of {}, or the agent cannot read its new key",
         state_dir.display()
     );
+
     let routes = enrolled.addresses.routes(key.agent_id, config.link.transport);
     let request = async |key: AgentKey, body: Body| {
         let connector = Connector::new(config, key, &enrolled);
@@ -36,6 +38,7 @@ pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
             Err(refusal) => bail!(with_remedy(refusal.code(), &refusal.message)),
         }
     };
+
     let next = key.next(state_dir)?;
     request(key, announcement(&next)).await.context("the key is not changed")?;
     AgentKey::use_next(state_dir)?;
@@ -44,7 +47,8 @@ pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
     Ok(next)
 }
 
-/// The next key signs its own announcement, so that nobody can claim the key of another host.
+/// Builds the message that announces `new_key`. It is signed with that key, so that an agent can't
+/// claim another host's key.
 fn announcement(next: &AgentKey) -> Body {
     let statement = NextKey {
         agent_id: Bytes::copy_from_slice(next.agent_id.as_bytes()),

@@ -1,4 +1,5 @@
-//! Turns an observation into a row of a batch: adds times, cuts long texts, and hides the secrets of the target.
+//! Converts observations to result rows, adding timestamps, truncating long fields and redacting
+//! the target's secrets.
 
 use bytes::Bytes;
 use hyperverge_agent_core::schedule::BurstCheck;
@@ -12,20 +13,21 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use uuid::Uuid;
 
-/// The slot and times of a check. Times are control-plane time, or boot time while undated.
+/// A check's slot and timestamps. Timestamps use the control plane's clock, or the boot clock if
+/// the offset isn't known yet.
 #[derive(Debug, Clone, Copy)]
 pub struct Timing {
     pub monitor: Uuid,
     pub revision: u64,
     pub slot: i64,
-    /// A confirmation check is due when it starts.
+    /// When the check was scheduled to start. Confirmation checks report their start time instead.
     pub due_us: i64,
     pub burst: Option<BurstCheck>,
     pub started_us: i64,
     pub ended_us: i64,
 }
 
-/// Makes the row of a finished check.
+/// Builds the result row for a completed check.
 pub fn row(timing: Timing, mut seen: Observation, trace_seed: Option<TraceSeed>) -> ResultRow {
     let Timing { monitor, revision, slot, due_us, burst, started_us, ended_us } = timing;
     let burst_id = burst.map(|check| Bytes::copy_from_slice(check.id.as_bytes()));
@@ -36,6 +38,7 @@ pub fn row(timing: Timing, mut seen: Observation, trace_seed: Option<TraceSeed>)
     if let Some(TraceSeed(seed)) = trace_seed {
         details.get_or_insert_default().trace_seed = seed.get();
     }
+
     let mut row = ResultRow {
         monitor_id: Bytes::copy_from_slice(monitor.as_bytes()),
         revision,
@@ -90,15 +93,15 @@ fn micros(duration: Duration) -> u64 {
 
 fn shown(address: SocketAddr) -> String {
     let mut text = String::with_capacity(ADDRESS_BYTES);
-    // Writing to memory does not fail.
+    // Writing to a `String` can't fail.
     let _written = write!(text, "{address}");
     text
 }
 
-/// The usual length of an address with a port: `[2001:db8:…]:65535`.
+/// Initial capacity for a formatted socket address, such as `[2001:db8:…]:65535`.
 const ADDRESS_BYTES: usize = 48;
 
-/// At most `limit` bytes of `text`, without cutting a character.
+/// Truncates `text` to at most `limit` bytes, at a character boundary.
 fn cut(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         let end = (0..=limit).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
@@ -126,6 +129,7 @@ mod tests {
             started_us: 2_000,
             ended_us: 6_000,
         };
+
         let row = row(timing, seen, None);
         assert_eq!(row.message.len(), MESSAGE_BYTES);
         assert_eq!(row.sample.len(), SAMPLE_BYTES);

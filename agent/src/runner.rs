@@ -1,9 +1,10 @@
-//! Step 3 of ARCHITECTURE.md, the check: runs each started check in a task of its own.
+//! Runs each check in its own task (step 3 in ARCHITECTURE.md).
 //!
-//! So a check that hangs or panics does not affect others. If it exceeds its timeout by some
-//! seconds, it ends as `agent_fault`, which does not count against the target.
+//! Separate tasks prevent a check that hangs or panics from affecting others. A check that overruns
+//! its timeout by several seconds is reported as `agent_fault`, which doesn't count against the
+//! target.
 //!
-//! Checks go through the trait [`Prober`]. The agent uses `crate::probe`, and tests use their own.
+//! Checks run through the [`Prober`] trait, so that tests can replace `crate::probe` with a fake.
 
 use crate::clock::Moment;
 use crate::engine::turn::Waiting;
@@ -24,20 +25,20 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Makes checks.
+/// Runs checks on behalf of the runner.
 pub trait Prober: Send + Sync + 'static {
-    /// What all checks of one monitor share.
+    /// State shared by all checks of one monitor.
     type Prepared: Send + Sync + 'static;
 
-    /// Prepares that, once for each revision.
+    /// Prepares a monitor for checking. Called once per revision.
     fn prepare(&self, spec: &MonitorSpec) -> Self::Prepared;
 
-    /// Sets the offset: control-plane time minus boot clock, microseconds.
+    /// Sets the clock offset, which is control plane time minus boot time, in microseconds.
     fn handle_offset(&self, offset_us: i64) {
         let _ = offset_us;
     }
 
-    /// The same prober, whose observations also have a preview of the answers.
+    /// Returns a copy of this prober whose observations include response previews, if supported.
     fn previewing(&self) -> Option<Self>
     where
         Self: Sized,
@@ -45,14 +46,14 @@ pub trait Prober: Send + Sync + 'static {
         None
     }
 
-    /// Makes one check. It should end within the monitor's timeout.
+    /// Runs one check, which should finish within the monitor's timeout.
     fn run(
         &self,
         prepared: &Self::Prepared,
         check: CheckId<'_>,
     ) -> impl Future<Output = Observation> + Send;
 
-    /// Traces the route to `target`, or says why not.
+    /// Traces the route to `target`, or returns an error message if that isn't possible.
     fn trace(
         &self,
         target: SocketAddr,
@@ -61,18 +62,18 @@ pub trait Prober: Send + Sync + 'static {
     }
 }
 
-/// A monitor that is ready for checks.
+/// A monitor that has been prepared for checking.
 #[derive(Debug)]
 pub enum Check<P> {
     Ready {
         name: String,
         region: Arc<str>,
         timeout: Duration,
-        /// Set if its checks send `traceparent`.
+        /// Seed for the `traceparent` header, if the monitor sends one.
         trace_seed: Option<TraceSeed>,
         prepared: P,
     },
-    /// This version cannot read the monitor. The text says why.
+    /// This agent version can't parse the monitor. Contains the error message.
     Unsupported(String),
 }
 
@@ -85,7 +86,7 @@ impl<P> Check<P> {
     }
 }
 
-/// A finished check.
+/// The result of a completed check.
 #[derive(Debug)]
 pub struct Finished {
     pub ticket: Ticket,
@@ -105,13 +106,15 @@ pub struct Runner<P: Prober> {
 }
 
 impl<P: Prober> Runner<P> {
-    /// A runner whose rows go to `results`.
+    /// Creates a runner that sends completed checks to `results`.
     pub fn new(prober: Arc<P>, results: mpsc::Sender<Finished>, metrics: Arc<Metrics>) -> Self {
         Self { prober, results, metrics }
     }
 
-    /// Starts one check. `offset_us` maps the boot clock to control-plane time, and is `None` while
-    /// undated. `waiting` measures how long the check waits until it runs.
+    /// Spawns a task to run one check.
+    ///
+    /// `offset_us` converts boot time to control plane time, and is `None` until the offset is
+    /// known. `queue_timer` measures the delay before the task starts.
     pub(crate) fn start(
         &self,
         due: Due<Arc<Check<P::Prepared>>>,
@@ -128,9 +131,10 @@ impl<P: Prober> Runner<P> {
             let ended = Moment::now();
             let outcome = seen.outcome;
             metrics.observe(&seen, ended.monotonic.saturating_duration_since(began.monotonic));
-            // The engine is gone only when the agent stops, and then it has reported the slot as
-            // missed. The row is made when there is a place for it, because a waiting task with a
-            // row would be three times as large.
+
+            // Reserve channel capacity before building the row, because holding a row would triple
+            // the size of a waiting task. The channel only closes on shutdown, when the engine has
+            // already reported the slot as missed.
             let Ok(place) = results.reserve().await else { return };
             let dated = |moment: Moment| moment.boot_us.saturating_add(offset_us.unwrap_or(0));
             let timing = Timing {
@@ -142,6 +146,7 @@ impl<P: Prober> Runner<P> {
                 started_us: dated(began),
                 ended_us: dated(ended),
             };
+
             let row = rows::row(timing, seen, due.check.trace_seed());
             let bytes = row.encoded_len();
             let undated = offset_us.is_none();
@@ -150,7 +155,7 @@ impl<P: Prober> Runner<P> {
     }
 }
 
-/// Makes one check. Ends it if it exceeds its timeout and some extra time.
+/// Runs one check, cancelling it if it exceeds its timeout plus a grace period.
 pub(crate) async fn check<P: Prober>(
     prober: &P,
     check: &Check<P::Prepared>,
@@ -167,6 +172,7 @@ pub(crate) async fn check<P: Prober>(
             );
         }
     };
+
     let trace = check.trace_seed().map(|seed| {
         let (id, index) = burst.map(|burst| (burst.id, burst.index)).unwrap_or_default();
         seed.check(slot, id, index.into())

@@ -1,13 +1,13 @@
-//! The local listener.
+//! The agent's local HTTP server.
 //!
-//! | path | answers |
+//! | Path | Reports |
 //! |---|---|
-//! | `/health`, `/live` | that the process runs |
-//! | `/ready` | whether the agent can do its work |
-//! | `/status` | the link, the monitors and the waiting results |
-//! | `/metrics` | metrics |
+//! | `/health`, `/live` | that the process is running |
+//! | `/ready` | whether the agent can run checks |
+//! | `/status` | the connection, monitors and pending results |
+//! | `/metrics` | Prometheus metrics |
 //!
-//! It has no authentication, so it listens only on the loopback address by default.
+//! The server has no authentication, so by default it listens only on the loopback address.
 
 use crate::config::Config;
 use crate::metrics::Metrics;
@@ -35,7 +35,7 @@ struct Shared {
     metrics: Arc<Metrics>,
 }
 
-/// Serves requests until `stop`.
+/// Serves requests until `stop` is cancelled.
 pub async fn serve(
     listener: TcpListener,
     status: Arc<Status>,
@@ -74,20 +74,21 @@ async fn exposition(State(shared): State<Shared>) -> Response {
     (kind, shared.metrics.render()).into_response()
 }
 
-/// Opens the port. If the system chooses it, it is stored for `status` and `healthcheck`.
+/// Binds the listener. An ephemeral port is saved to a file for the `status` and `healthcheck`
+/// commands.
 pub async fn bind(config: &Config) -> anyhow::Result<TcpListener> {
     let wanted = config.listen()?;
     let listener = TcpListener::bind(wanted).await;
     let listener = listener.with_context(|| format!("cannot listen on {wanted}"))?;
     if wanted.port() == 0 {
         let port = listener.local_addr()?.port().to_string();
-        // A full disk must not keep the agent from starting.
+        // Ignore errors, so that a full disk doesn't prevent the agent from starting.
         let _unknown = durable::replace(&config.state_dir.join(PORT_FILE), port.as_bytes());
     }
     Ok(listener)
 }
 
-/// Where the agent with this configuration can be reached from its host.
+/// Returns the address at which the agent's server can be reached from the same host.
 pub fn address(config: &Config) -> anyhow::Result<SocketAddr> {
     let mut address = config.listen()?;
     if address.ip().is_unspecified() {
@@ -100,11 +101,12 @@ pub fn address(config: &Config) -> anyhow::Result<SocketAddr> {
     Ok(address)
 }
 
-/// Requests `path` from the agent at `address`, and returns the body of a good answer.
+/// Requests `path` from the agent at `address`, and returns the body if the status is 200.
 pub async fn request(address: SocketAddr, path: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(address).await?;
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
+
     let mut answer = String::new();
     stream.take(limits::SMALL_FILE_BYTES).read_to_string(&mut answer).await?;
     match answer.split_once("\r\n\r\n") {
@@ -136,13 +138,16 @@ mod tests {
         metrics.spool.bytes.set(17);
         let stop = CancellationToken::new();
         let server = tokio::spawn(serve(listener, status.clone(), metrics, stop.clone()));
+
         assert!(request(address, "/live").await.expect("answers").contains("ok"));
         let waiting = get(address, "/ready").await;
         assert!(waiting.starts_with("HTTP/1.1 503") && waiting.contains("no assignment set"));
+
         status.set_version.store(3, Relaxed);
         status.set_expires_boot_ms.store(i64::MAX, Relaxed);
         assert!(get(address, "/ready").await.starts_with("HTTP/1.1 200"));
         assert!(get(address, "/metrics").await.contains("agent_spool_bytes 17"));
+
         stop.cancel();
         server.await.expect("no panic").expect("no error");
     }

@@ -1,65 +1,67 @@
-//! The state that `/ready` and `/status` report. Each part of the agent updates its own fields.
+//! The state reported by `/ready` and `/status`.
 
 use hyperverge_agent_core::routes::Route;
 use serde::{Deserialize, Serialize};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// An agent whose results have waited for this long does not do its work, ms.
+/// Time in milliseconds after which unacknowledged results are reported as a problem.
 const OVERDUE_MS: i64 = 60_000;
 
-/// See the documentation of this module.
+/// The agent's shared status. Each component updates its own fields.
 #[derive(Debug, Default)]
 pub struct Status {
-    /// Version of the current set, or 0.
+    /// Version of the current assignment set, or 0 if there is none.
     pub set_version: AtomicU64,
-    /// When that set expires, on the boot clock.
+    /// When the assignment set expires, in milliseconds on the boot clock.
     pub set_expires_boot_ms: AtomicI64,
-    /// The monitors of that set.
+    /// Number of monitors in the assignment set.
     pub monitors: AtomicU64,
-    /// Whether results were dropped at the last attempt to seal them.
+    /// Whether the last attempt to write to the spool dropped any results.
     pub spool_failing: AtomicBool,
     pub probes_in_flight: AtomicU32,
     link: Mutex<LinkState>,
 }
 
-/// What the link knows. Times are those of the boot clock.
+/// The state of the connection to the control plane. Times use the boot clock.
 #[derive(Debug, Clone, Default)]
 pub struct LinkState {
     pub agent: String,
     pub region: String,
-    /// The route of the established session, and when that began.
+    /// The route and start time of the current session, if connected.
     pub session: Option<(Route, i64)>,
-    /// Why the last attempt failed, or the last session ended.
+    /// The error that ended the last connection attempt or session.
     pub error: Option<String>,
-    /// Whether that was a refusal of this agent.
+    /// Whether `last_error` means that the control plane rejected this agent.
     pub is_rejected: bool,
     pub acknowledged_ms: Option<i64>,
     pub waiting_batches: usize,
 }
 
 impl LinkState {
-    /// A session is established.
+    /// Records that a session has been established.
     pub fn establish(&mut self, route: Route, region: String, boot_ms: i64) {
-        (self.session, self.region) = (Some((route, boot_ms)), region);
-        (self.error, self.is_rejected) = (None, false);
+        self.session = Some((route, boot_ms));
+        self.region = region;
+        self.error = None;
+        self.is_rejected = false;
     }
 }
 
-/// The answer of `/status`.
+/// The response body of `/status`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Report {
     pub agent: String,
     pub region: String,
     pub version: String,
-    /// `quic` or `websocket`. Null without a session.
+    /// `quic` or `websocket`, or `None` if not connected.
     pub transport: Option<String>,
     pub address: Option<String>,
     pub monitors: u64,
-    /// Batches of results that the control plane has not acknowledged.
+    /// Number of result batches that the control plane hasn't acknowledged.
     pub waiting_batches: usize,
     pub acknowledged_seconds_ago: Option<i64>,
-    /// Empty if the agent does its work.
+    /// Human-readable descriptions of current problems. Empty if the agent is healthy.
     pub problems: Vec<String>,
 }
 
@@ -68,7 +70,7 @@ impl Status {
         self.link.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Everything that prevents this agent from checking, as sentences.
+    /// Returns a description of each problem that prevents the agent from running checks.
     pub fn not_ready(&self, boot_ms: i64) -> Vec<&'static str> {
         let (link, mut reasons) = (self.link(), Vec::new());
         if link.is_rejected {
@@ -85,7 +87,8 @@ impl Status {
         reasons
     }
 
-    /// The state for people. It also names what keeps results from arriving.
+    /// Builds a user-facing report, including any problems that prevent results from being
+    /// delivered.
     pub fn report(&self, boot_ms: i64) -> Report {
         let link = self.link().clone();
         let mut problems = Vec::new();
@@ -104,6 +107,7 @@ impl Status {
         if problems.is_empty() {
             problems.extend(self.not_ready(boot_ms).into_iter().map(str::to_owned));
         }
+
         let route = link.session.as_ref().map(|(route, _)| route);
         let transport = |route: &Route| if route.is_websocket() { "websocket" } else { "quic" };
         Report {

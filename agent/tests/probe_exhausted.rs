@@ -1,6 +1,7 @@
-//! A host that runs out of file descriptors says so, and blames nobody.
+//! Tests that running out of file descriptors is reported as an agent fault rather than a target
+//! failure.
 //!
-//! A program of its own, because the limit holds for the whole process.
+//! This is a separate test binary because the descriptor limit applies to the whole process.
 
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
@@ -19,11 +20,13 @@ async fn no_descriptor_left_is_the_agents_fault() {
     let spec = format!(r#"{{"name": "shop", "target": "{target}", "timeout": "2s"}}"#);
     let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a good monitor");
     let check = CheckId { monitor_name: "shop", region: "eu", slot: 1, trace: None };
+
     setrlimit(Resource::Nofile, Rlimit { current: Some(64), maximum: Some(64) }).expect("a limit");
     let mut held = Vec::new();
     while let Ok(file) = File::open("/dev/null") {
         held.push(file);
     }
+
     let seen = probe::run(&context, &spec, &check).await;
     drop(held);
     assert_eq!((seen.outcome, seen.reason), (Outcome::Unsupported, Some(Reason::AgentFault)));

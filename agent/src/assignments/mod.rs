@@ -1,9 +1,10 @@
-//! Step 2 of ARCHITECTURE.md, the assignment: receives and verifies the sets of monitors to check.
+//! Receives and verifies assignment sets, which list the monitors to check (step 2 in
+//! `ARCHITECTURE.md`).
 //!
-//! A set consists of a signed manifest and its parts. The agent accepts it if the enrolment's
-//! assignment key has signed it for this agent, its version is higher than the current one, and all
-//! parts have the hashes in the manifest. Then the set is stored ([`store`]) and applied, and the
-//! control plane is informed.
+//! A set consists of a signed manifest and its parts. It is accepted if it is signed for this agent
+//! with a trusted assignment key, has a higher version than the current set, and every part matches
+//! its hash in the manifest. The set is then saved ([`store`]), applied, and acknowledged to the
+//! control plane.
 
 mod order;
 pub mod store;
@@ -28,7 +29,7 @@ use uuid::Uuid;
 
 pub use order::{OrderError, Trial};
 
-/// Why a set is refused.
+/// The reason that an assignment set was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SetError {
     #[error("the set's manifest carries no envelope")]
@@ -51,7 +52,7 @@ pub enum SetError {
     StrayPart { version: u64, index: u32 },
 }
 
-/// One monitor of a set.
+/// One monitor from a verified assignment set.
 #[derive(Debug, Clone, PartialEq)]
 pub struct HeldAssignment {
     pub monitor: Uuid,
@@ -60,15 +61,15 @@ pub struct HeldAssignment {
     pub interval_ms: i64,
     pub first_slot: i64,
     pub first_due_ms: Option<i64>,
-    /// The signed JSON. It is dropped after the check is prepared, because ten thousand of them
-    /// would double the agent's memory.
+    /// The signed monitor spec. It is dropped once the check is prepared, because keeping 10,000
+    /// specs would double the agent's memory use.
     pub spec_json: Bytes,
-    /// Whether its checks send this header.
+    /// Whether checks send a `traceparent` header.
     pub traceparent: bool,
 }
 
 impl HeldAssignment {
-    /// Reads the monitor, or says why this version cannot read it.
+    /// Parses the monitor spec. Fails if this version of the agent doesn't support it.
     pub fn spec(&self) -> Result<MonitorSpec, String> {
         MonitorSpec::from_json(&self.spec_json).map_err(|problems| {
             problems.first().map_or_else(|| "not readable".to_owned(), ToString::to_string)
@@ -76,33 +77,33 @@ impl HeldAssignment {
     }
 }
 
-/// A verified set.
+/// An assignment set whose signature and hashes have been verified.
 #[derive(Debug, Clone, PartialEq)]
 pub struct HeldSet {
     pub version: u64,
-    /// When it was made, in control-plane time.
+    /// When the set was issued, in control plane time.
     pub issued_ms: i64,
     pub lifetime_ms: u64,
     pub region: String,
     pub assignments: Vec<HeldAssignment>,
 }
 
-/// A verified set, with the signed bytes for the disk.
+/// A verified set, along with the original signed messages for saving to disk.
 #[derive(Debug)]
 pub struct Complete {
     pub set: HeldSet,
     pub manifest: SetManifest,
     pub parts: Vec<SetPart>,
-    /// The assignment keys to trust from now on, if the set names any.
+    /// The assignment keys to trust from now on, if the set includes any.
     pub keys: Option<Vec<VerifyingKey>>,
 }
 
-/// Collects a manifest and its parts into a set.
+/// Reassembles and verifies an assignment set from its manifest and parts.
 #[derive(Debug)]
 pub struct Assembler {
     keys: Vec<VerifyingKey>,
     agent_id: AgentId,
-    /// The current version. Only higher ones are accepted.
+    /// Only sets with a higher version than this are accepted.
     held: u64,
     pending: Option<Pending>,
 }
@@ -115,7 +116,8 @@ struct Pending {
 }
 
 impl Assembler {
-    /// Accepts sets that one of `keys` has signed for `agent_id` and that are newer than `held`.
+    /// Creates an assembler that accepts sets signed for `agent_id` by any of `keys`, if they are
+    /// newer than `current_version`.
     pub fn new(keys: Vec<VerifyingKey>, agent_id: AgentId, held: u64) -> Self {
         Self { keys, agent_id, held, pending: None }
     }
@@ -125,17 +127,18 @@ impl Assembler {
         self.keys = keys;
     }
 
-    /// The current version, or 0.
+    /// Returns the version of the current set, or 0 if there is none.
     pub fn held(&self) -> u64 {
         self.held
     }
 
-    /// Sets the current version.
+    /// Raises the current version to `version`. Never lowers it.
     pub fn handle_held(&mut self, version: u64) {
         self.held = self.held.max(version);
     }
 
-    /// Takes a manifest. Returns `Ok(None)` while parts are missing.
+    /// Verifies a manifest and starts assembling its set. Returns `Ok(None)` if parts are still
+    /// missing.
     pub fn handle_manifest(&mut self, manifest: SetManifest) -> Result<Option<Complete>, SetError> {
         let envelope = manifest.envelope.as_ref().ok_or(SetError::NoEnvelope)?;
         let set = self.verify(envelope)?;
@@ -149,22 +152,23 @@ impl Assembler {
         order::open_burst(envelope, &self.keys, &self.agent_id)
     }
 
-    /// Verifies an order to check a monitor that nobody has saved.
+    /// Verifies an order for a test run of an unsaved monitor.
     pub fn open_trial(&self, envelope: &Envelope) -> Result<Trial, OrderError> {
         order::open_trial(envelope, &self.keys, &self.agent_id)
     }
 
-    /// Verifies and reads an order for a trace.
+    /// Verifies an order for a traceroute.
     pub fn open_trace(&self, envelope: &Envelope) -> Result<TraceOrder, OrderError> {
         order::open_trace(envelope, &self.keys, &self.agent_id)
     }
 
-    /// Takes a part. Returns `Ok(None)` while others are missing.
+    /// Adds a part to the pending set. Returns `Ok(None)` if other parts are still missing.
     pub fn handle_part(&mut self, part: SetPart) -> Result<Option<Complete>, SetError> {
         let SetPart { version, index, payload } = part;
         if payload.len() > SET_PART_BYTES {
             return Err(SetError::PartTooLarge { index });
         }
+
         let stray = SetError::StrayPart { version, index };
         let pending = self.pending.as_mut().filter(|p| p.set.version == version);
         let pending = pending.ok_or(stray.clone())?;
@@ -172,6 +176,7 @@ impl Assembler {
         if Sha256::digest(&payload).as_slice() != hash.as_ref() {
             return Err(SetError::PartHash { index });
         }
+
         pending.parts[index as usize] = Some(payload);
         self.complete()
     }
@@ -196,6 +201,7 @@ impl Assembler {
             return Ok(None);
         }
         let Some(Pending { manifest, set, parts }) = self.pending.take() else { return Ok(None) };
+
         let mut assignments = Vec::new();
         let mut kept = Vec::new();
         for (index, payload) in parts.into_iter().flatten().enumerate() {
@@ -203,6 +209,7 @@ impl Assembler {
             assignments.extend(part.assignments.into_iter().filter_map(assignment));
             kept.push(SetPart { version: set.version, index: index as u32, payload });
         }
+
         let held = HeldSet {
             version: set.version,
             issued_ms: set.issued_ms.clamp(-TIME_MS, TIME_MS),
@@ -215,8 +222,10 @@ impl Assembler {
     }
 }
 
-/// Reads one assignment. Returns `None` if it cannot be scheduled, so that the others continue. If
-/// only its monitor cannot be read, every check reports that.
+/// Validates one assignment. Returns `None` if it can't be scheduled, so that the rest of the set
+/// still runs.
+///
+/// The monitor spec isn't parsed here. If it is invalid, each check reports the error instead.
 fn assignment(wire: Assignment) -> Option<HeldAssignment> {
     let monitor = Uuid::from_slice(&wire.monitor_id).ok();
     let interval = Duration::from_millis(wire.interval_ms);
@@ -233,6 +242,7 @@ fn assignment(wire: Assignment) -> Option<HeldAssignment> {
         );
         return None;
     };
+
     Some(HeldAssignment {
         monitor,
         revision: wire.revision,

@@ -1,6 +1,7 @@
-//! Orders for confirmation checks, for checks of monitors that nobody has saved, and for traces. As
-//! for sets, the enrolment's assignment key must have signed them for this agent. The engine decides
-//! whether it carries them out.
+//! Verifies orders for confirmation checks, test runs and traceroutes.
+//!
+//! Like assignment sets, orders must be signed for this agent with a trusted assignment key. The
+//! engine then decides whether to run them.
 
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
@@ -11,7 +12,7 @@ use hyperverge_protocol::wire::{BurstOrder, Envelope, TraceOrder, TrialOrder};
 use prost::Message;
 use uuid::Uuid;
 
-/// Why an order is refused.
+/// The reason that an order was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OrderError {
     #[error("the order's signature is invalid: {0}")]
@@ -22,7 +23,7 @@ pub enum OrderError {
     OtherAgent,
 }
 
-/// A monitor to check once.
+/// A request for a test run: a one-off check of an unsaved monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trial {
     pub id: Uuid,
@@ -30,11 +31,11 @@ pub struct Trial {
     pub spec_json: Bytes,
     pub traceparent: bool,
     pub expires_ms: i64,
-    /// Whether a person wants to see the answers.
+    /// Whether to include a preview of the responses.
     pub preview: bool,
 }
 
-/// Reads the burst in `envelope`, if one of `keys` has signed it for `agent`.
+/// Decodes a confirmation order, verifying that it was signed for `agent` by one of `keys`.
 pub(super) fn open_burst(
     envelope: &Envelope,
     keys: &[VerifyingKey],
@@ -52,7 +53,7 @@ pub(super) fn open_burst(
     })
 }
 
-/// Reads the trial in `envelope`, if one of `keys` has signed it for `agent`.
+/// Decodes a test run order, verifying that it was signed for `agent` by one of `keys`.
 pub(super) fn open_trial(
     envelope: &Envelope,
     keys: &[VerifyingKey],
@@ -64,7 +65,7 @@ pub(super) fn open_trial(
     Ok(Trial { id: id(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
 }
 
-/// Reads the order for a trace in `envelope`, if one of `keys` has signed it for `agent`.
+/// Decodes a traceroute order, verifying that it was signed for `agent` by one of `keys`.
 pub(super) fn open_trace(
     envelope: &Envelope,
     keys: &[VerifyingKey],

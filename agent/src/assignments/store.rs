@@ -1,9 +1,8 @@
-//! The set on disk, and how much of its life is used.
+//! Persists the current assignment set and its age.
 //!
-//! `current.set` has the manifest and the parts as they arrived, and they are verified again when
-//! they are loaded. `life.json` says how much of the set's life had passed at some time of the boot
-//! clock. After a restart of the host, the life continues from there, because nobody knows how long
-//! the host was off.
+//! `current.set` contains the manifest and parts as received, and is verified again on load.
+//! `life.json` records the set's age at a given boot clock time. After a reboot, ageing resumes
+//! from the saved value, because the length of the downtime is unknown.
 
 use super::{Assembler, Complete, HeldSet, SetError};
 use crate::{durable, limits};
@@ -16,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-/// Why the set cannot be stored or loaded.
+/// An error saving or loading the cached assignment set.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     #[error("cannot read or write {path}")]
@@ -27,7 +26,7 @@ pub enum StoreError {
     Refused(#[from] SetError),
 }
 
-/// How much of a set's life had passed at some time.
+/// How much of an assignment set's lifetime had elapsed at a given boot clock time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Life {
     pub version: u64,
@@ -37,12 +36,12 @@ pub struct Life {
 }
 
 impl Life {
-    /// The life of a new set.
+    /// Creates an age of zero for a newly received set.
     pub fn begin(version: u64, boot_id: [u8; 16], boot_ms: i64) -> Self {
         Self { version, consumed_ms: 0, boot_id, boot_ms }
     }
 
-    /// The same life at this time.
+    /// Returns the set's age at the given time. Time is not counted across reboots.
     pub fn at(&self, boot_id: [u8; 16], boot_ms: i64) -> Self {
         let passed = if self.boot_id == boot_id { boot_ms.saturating_sub(self.boot_ms) } else { 0 };
         let passed = u64::try_from(passed).unwrap_or(0);
@@ -50,7 +49,7 @@ impl Life {
         Self { version: self.version, consumed_ms, boot_id, boot_ms }
     }
 
-    /// When a set with this life expires, on the boot clock.
+    /// Returns the boot clock time at which the set expires.
     pub fn expires_boot_ms(&self, lifetime_ms: u64) -> i64 {
         let left = lifetime_ms.saturating_sub(self.consumed_ms);
         self.boot_ms.saturating_add(i64::try_from(left).unwrap_or(i64::MAX))
@@ -73,11 +72,14 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError + '_ {
     |source| StoreError::File { path: path.to_owned(), source }
 }
 
-/// Stores a set, then its new life. If a crash prevents the second step, the life on disk belongs
-/// to an older version, and the new set starts with a full life.
+/// Saves a set, followed by its age.
+///
+/// After a crash between the two writes, the saved age belongs to an older version and is ignored,
+/// so the new set gets its full lifetime.
 pub fn save(state_dir: &Path, complete: &Complete, life: &Life) -> Result<(), StoreError> {
     let dir = directory(state_dir);
     durable::private_dir(&dir).map_err(file_error(&dir))?;
+
     let manifest = control_frame::Body::SetManifest(complete.manifest.clone());
     let parts = complete.parts.iter().cloned().map(control_frame::Body::SetPart);
     let mut frames = std::iter::once(manifest)
@@ -91,7 +93,7 @@ pub fn save(state_dir: &Path, complete: &Complete, life: &Life) -> Result<(), St
     save_life(state_dir, life)
 }
 
-/// Deletes the set, with the secrets of its monitors.
+/// Deletes the cached set, including its monitors' secrets.
 pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
     let dir = directory(state_dir);
     match std::fs::remove_dir_all(&dir).and_then(|()| durable::sync_parent(&dir)) {
@@ -100,14 +102,15 @@ pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// Stores the used life.
+/// Saves the age of the current set.
 pub fn save_life(state_dir: &Path, life: &Life) -> Result<(), StoreError> {
     let path = life_path(state_dir);
     let json = serde_json::to_vec(life).map_err(|_| StoreError::Damaged)?;
     durable::replace(&path, &json).map_err(file_error(&path))
 }
 
-/// Loads and verifies the stored set, with its life until now. Returns `None` if there is none.
+/// Loads and verifies the cached set, and computes its current age. Returns `None` if no set is
+/// cached.
 pub fn load(
     state_dir: &Path,
     keys: Vec<VerifyingKey>,
@@ -121,10 +124,12 @@ pub fn load(
         return Ok(None);
     };
     let set = decode(bytes.into(), Assembler::new(keys, agent_id, 0))?;
+
     let path = life_path(state_dir);
     let saved = durable::read(&path, limits::SMALL_FILE_BYTES).map_err(file_error(&path))?;
     let saved: Option<Life> = saved.and_then(|json| serde_json::from_slice(&json).ok());
-    // A set without a life was stored moments before a crash.
+    // A missing age means that the agent crashed just after saving the set, so treat the set as
+    // new.
     let life = match saved.filter(|life| life.version == set.version) {
         Some(life) => life.at(boot_id, boot_ms),
         None => Life::begin(set.version, boot_id, boot_ms),
@@ -140,6 +145,7 @@ fn decode(mut bytes: Bytes, mut assembler: Assembler) -> Result<HeldSet, StoreEr
         if bytes.len() < length {
             return Err(StoreError::Damaged);
         }
+
         let body = bytes.split_to(length);
         let frame: ControlFrame = frame::decode(body).map_err(|_| StoreError::Damaged)?;
         let complete = match frame.body {

@@ -84,6 +84,7 @@ fn what_is_not_ours_or_not_newer_is_refused() {
         refused(0, manifest(5, agent(), &forger)),
         SetError::Signature(EnvelopeError::WrongKey)
     );
+
     let other = identity::fingerprint(&forger);
     assert_eq!(refused(0, manifest(5, other, &signer())), SetError::OtherAgent);
     for held in [5, 6] {
@@ -92,6 +93,7 @@ fn what_is_not_ours_or_not_newer_is_refused() {
             SetError::Rollback { offered: 5, held }
         );
     }
+
     let mut tampered = manifest(5, agent(), &signer());
     if let Some(envelope) = tampered.envelope.as_mut() {
         let mut payload = envelope.payload.to_vec();
@@ -137,17 +139,20 @@ fn the_cache_is_verified_and_its_life_runs_on() {
         store::load(dir.path(), vec![key.verifying_key()], agent(), [boot; 16], boot_ms)
     };
     assert!(load(&signer(), 1, 0).expect("nothing there").is_none());
+
     let complete = complete(9);
     store::save(dir.path(), &complete, &Life::begin(9, [1; 16], 1_000)).expect("saved");
     let (set, life) = load(&signer(), 1, 61_000).expect("good").expect("there");
     assert_eq!(set, complete.set);
     assert_eq!(life.consumed_ms, 60_000);
     assert_eq!(life.expires_boot_ms(DAY_MS), 1_000 + DAY_MS as i64);
+
     store::save_life(dir.path(), &life).expect("saved");
     let (_, life) = load(&signer(), 2, 5_000).expect("good").expect("there");
     assert_eq!(life.consumed_ms, 60_000, "another boot goes on from what was written");
     assert_eq!(life.expires_boot_ms(DAY_MS), 5_000 + DAY_MS as i64 - 60_000);
     assert!(load(&SigningKey::from_bytes(&[8; 32]), 1, 0).is_err(), "not signed by this key");
+
     let path = dir.path().join("assignments/current.set");
     let bytes = std::fs::read(&path).expect("there");
     std::fs::write(&path, &bytes[..bytes.len() - 3]).expect("written");

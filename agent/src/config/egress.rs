@@ -1,4 +1,4 @@
-//! `[egress]`: what checks may reach from this host, how often, and by which way.
+//! The `[egress]` section: what checks may connect to, how often, and through which proxy.
 
 use super::{ConfigError, rule};
 use crate::probe::host_rules::HostRules;
@@ -6,21 +6,21 @@ use hyperverge_protocol::egress::{EgressPolicy, no_proxy, parse_proxy};
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 
-/// The rules of this host for checks. No assignment can widen them.
+/// Local restrictions on checks, which assignments cannot override.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Egress {
-    /// Networks besides the public internet, such as `10.0.0.0/8`.
+    /// Networks that checks may reach in addition to the public internet, such as `10.0.0.0/8`.
     pub allow: Vec<String>,
-    /// The only ports that checks may reach. Empty: all.
+    /// Ports that checks may connect to. If empty, all ports are allowed.
     pub ports: Vec<Ports>,
-    /// Checks of one host in a minute. 0: any number.
+    /// Maximum checks per minute for each target host, or 0 for no limit.
     pub max_checks_per_minute: u32,
-    /// The proxy for HTTP checks that name none. Empty: none.
+    /// Default proxy for HTTP checks that don't specify one, or empty for none.
     pub proxy: String,
-    /// Domains, addresses and networks that are checked without that proxy.
+    /// Domains, IP addresses and networks that bypass `proxy`.
     pub no_proxy: Vec<String>,
-    /// Whether the control plane may have routes traced.
+    /// Whether the control plane may request traceroutes.
     pub trace: bool,
 }
 
@@ -61,7 +61,7 @@ impl Ports {
 }
 
 impl Egress {
-    /// The addresses that checks may reach.
+    /// Builds the policy that determines which IP addresses checks may reach.
     pub fn policy(&self) -> Result<EgressPolicy, ConfigError> {
         let networks = self.allow.iter().map(|text| {
             text.parse().map_err(|error| rule("egress.allow", format!("entry {text:?} {error}")))
@@ -69,7 +69,7 @@ impl Egress {
         Ok(EgressPolicy { allow: networks.collect::<Result<_, _>>()? })
     }
 
-    /// The other rules.
+    /// Builds the port, rate limit, proxy and traceroute rules.
     pub fn rules(&self) -> Result<HostRules, ConfigError> {
         if let Some(entry) = self.no_proxy.iter().find(|entry| !no_proxy::is_entry(entry)) {
             let text = format!("entry {entry:?} must be a domain, an address or a network");

@@ -1,4 +1,4 @@
-//! `[link]`: how the agent reaches the control plane.
+//! The `[link]` section: how the agent connects to the control plane.
 
 use hyperverge_protocol::egress::{Proxy, ProxyScheme, no_proxy, parse_proxy};
 use serde::{Deserialize, Serialize};
@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 const PROXY_RULE: &str =
     "must be http:// or https:// with a host and a port, such as http://proxy.example.com:3128";
 
-/// The connection to the control plane.
+/// Settings for the connection to the control plane.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Link {
     pub transport: Transport,
-    /// The proxy for the WebSocket. Empty: that of the environment.
+    /// Proxy for the WebSocket transport. If empty, `HTTPS_PROXY` is used.
     pub proxy: String,
     #[serde(skip)]
     pub environment: ProxyVariables,
@@ -21,15 +21,15 @@ pub struct Link {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Transport {
-    /// QUIC, and WebSocket while that does not work.
+    /// Prefer QUIC, and fall back to WebSocket while it is unavailable.
     #[default]
     Auto,
     Quic,
     Websocket,
 }
 
-/// `HTTPS_PROXY` and `NO_PROXY`. Other programs read them too, so they never keep the agent from
-/// starting.
+/// The `HTTPS_PROXY` and `NO_PROXY` variables. Other software shares them, so invalid values never
+/// prevent the agent from starting.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProxyVariables {
     proxy: String,
@@ -37,11 +37,11 @@ pub struct ProxyVariables {
 }
 
 impl ProxyVariables {
-    /// Takes a variable of the environment, if it is one of these.
+    /// Records an environment variable if it is a proxy setting.
     pub(super) fn read(&mut self, name: &str, text: &str) {
         let text = text.trim();
         match name {
-            // The name in lower case has priority, as with curl.
+            // The lowercase variable takes precedence, as in curl.
             "https_proxy" if !text.is_empty() => text.clone_into(&mut self.proxy),
             "HTTPS_PROXY" if self.proxy.is_empty() => text.clone_into(&mut self.proxy),
             "no_proxy" | "NO_PROXY" => {
@@ -54,7 +54,8 @@ impl ProxyVariables {
 }
 
 impl Link {
-    /// The proxy for the control plane at `host`, or why it cannot be used.
+    /// Returns the proxy to use for the control plane at `host`, if any. Fails if the proxy setting
+    /// is invalid.
     pub fn proxy_for(&self, host: &str) -> Result<Option<Proxy>, String> {
         let ProxyVariables { proxy, no_proxy } = &self.environment;
         if !self.proxy.trim().is_empty() {
@@ -71,7 +72,7 @@ impl Link {
     }
 }
 
-/// Reads a proxy as other programs do: scheme and port may be missing.
+/// Parses a proxy URL. As in other tools, the scheme and port are optional.
 fn read(text: &str) -> Result<Option<Proxy>, &'static str> {
     if text.is_empty() {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! Tries each route to the control plane, and asks there whether this agent may take part.
+//! Tests each route to the control plane, and checks that the control plane accepts this agent.
 
 use super::{Finding, Mark, bad, good};
 use crate::config::Config;
@@ -12,13 +12,15 @@ use hyperverge_protocol::wire::{RefusalCode, StandingRequest, agent_frame};
 
 const STANDING: &str = "standing";
 
-/// One working route is enough, so the failures of others are then only warnings.
+/// Tests all routes. One working route is enough, so in that case other failures are downgraded to
+/// warnings.
 pub(super) async fn examine(config: &Config, key: AgentKey, enrolled: &Enrolled) -> Vec<Finding> {
     let routes = enrolled.addresses.routes(enrolled.agent_id, config.link.transport);
     let connector = Connector::new(config, key, enrolled);
     let each = join_all(routes.all().iter().map(|route| try_route(&connector, route))).await;
     let works = each.iter().any(|found| found.iter().all(|finding| finding.mark != Mark::Fail));
     let answers = each.iter().flatten().any(|finding| finding.layer == STANDING);
+
     let mut findings: Vec<Finding> = Vec::new();
     for mut finding in each.into_iter().flatten() {
         if finding.mark == Mark::Fail && (works || (answers && finding.layer != STANDING)) {
@@ -36,6 +38,7 @@ async fn try_route(connector: &Connector, route: &Route) -> Vec<Finding> {
         Ok(link) => link,
         Err(error) => return vec![bad(layer(&error), error.to_string())],
     };
+
     let (address, layer) =
         (route.address(), if route.is_websocket() { "websocket" } else { "udp" });
     let standing = match ask(link, agent_frame::Body::Standing(StandingRequest::default())).await {

@@ -1,15 +1,15 @@
-//! Steps 3 and 4 of ARCHITECTURE.md in one loop: starts due checks, collects their rows, and has
-//! batches sealed.
+//! The agent's main loop, which starts due checks, collects their results and spools them in
+//! batches (steps 3 and 4 in `ARCHITECTURE.md`).
 //!
-//! One task owns the schedule and the current batch. So a row is in the batch before its slot
-//! counts as done, and `complete_through` never covers a row that is still missing.
+//! A single task owns both the schedule and the current batch. A row is therefore batched before
+//! its slot counts as done, so `complete_through` never covers a missing row.
 //!
-//! Until the host has reached the control plane once since its start, slots are counted from the
-//! start, and results are `undated`. The first clock sample restarts the schedule in control-plane
+//! Until the first contact with the control plane after boot, slots are counted from boot time and
+//! results are marked `undated`. The first clock sample restarts the schedule in control plane
 //! time.
 //!
-//! Checks start in turns, see `turn.rs`. The next turn begins when the runtime has run every
-//! started check. If more checks were due, the schedule learns how long the turn took.
+//! Checks are started in ticks (see `tick.rs`). A tick ends once the runtime has polled every check
+//! that it spawned. If more checks were due, the tick's duration is fed back to the schedule.
 
 mod set;
 #[cfg(test)]
@@ -42,23 +42,24 @@ use turn::Turn;
 /// Messages to the engine.
 #[derive(Debug)]
 pub enum Input {
-    /// A verified set that is stored, with the life that it has used.
+    /// A verified and saved assignment set, with its age.
     Set(Arc<HeldSet>, Life),
-    /// An order for confirmation checks with a valid signature.
+    /// A verified order for confirmation checks.
     Burst(Burst),
-    /// An order to check an unsaved monitor, and where to send the answer.
+    /// An order for a test run, and the channel for its result.
     Trial(Trial, mpsc::Sender<agent_frame::Body>),
-    /// An order to trace a route with a valid signature, and where to send the answer.
+    /// A verified order for a traceroute, and the channel for its result.
     Trace(TraceOrder, mpsc::Sender<agent_frame::Body>),
-    /// An answered request. Both times are those of the boot clock.
+    /// A round trip to the control plane. `sent_us` and `received_us` are boot clock times.
     Sample { sent_us: i64, received_us: i64, control_ms: i64 },
-    /// The control plane has revoked this agent, so checks end.
+    /// The control plane has revoked this agent, so all checks must stop.
     Revoked,
-    /// Start no more checks, let running ones finish, seal the results, then answer.
+    /// Requests a graceful shutdown. The sender is signalled once running checks have finished and
+    /// their results are spooled.
     Stop(oneshot::Sender<()>),
 }
 
-/// What the engine needs.
+/// The engine's configuration and shared dependencies.
 #[derive(Debug)]
 pub struct Surroundings {
     pub state_dir: PathBuf,
@@ -70,7 +71,7 @@ pub struct Surroundings {
     pub caps: Caps,
 }
 
-/// See the documentation of this module.
+/// Runs scheduled checks and spools their results. See the module documentation.
 pub struct Engine<P: Prober> {
     around: Surroundings,
     prober: Arc<P>,
@@ -83,20 +84,20 @@ pub struct Engine<P: Prober> {
     set: Option<(set::InForce, Life)>,
     checks: Arc<set::Checks<P>>,
     preparing: Option<set::Preparing<P>>,
-    /// The newest set that arrived while another was in preparation.
+    /// The latest set that arrived while another set was being prepared.
     next_set: Option<(Arc<HeldSet>, Life)>,
-    /// Orders for monitors that may be in the set in preparation.
+    /// Confirmation orders deferred because their monitor may be in the set being prepared.
     bursts_waiting: Vec<Burst>,
-    /// Places for checks of unsaved monitors.
+    /// Limits concurrent test runs.
     trials: Arc<Semaphore>,
-    /// Places for route traces.
+    /// Limits concurrent traceroutes.
     traces: Arc<Semaphore>,
     sealing: Option<oneshot::Receiver<SealReport>>,
     stopping: Option<(oneshot::Sender<()>, i64)>,
     persisted_ms: i64,
 }
 
-/// Why the loop woke up.
+/// The event that woke the main loop.
 enum Woken<P: Prober> {
     Rows,
     Input(Option<Input>),
@@ -112,15 +113,15 @@ impl<P: Prober> std::fmt::Debug for Engine<P> {
 }
 
 impl<P: Prober> Engine<P> {
-    /// An engine that continues with the clock of an earlier process, if the host has not
-    /// restarted.
+    /// Creates an engine, restoring the saved clock offset unless the host has rebooted.
     pub fn new(around: Surroundings, prober: Arc<P>) -> Self {
         let (results_tx, results) = mpsc::channel(limits::RESULTS_QUEUE);
         let saved = load_offset(&around.state_dir);
         let boot_ms = clock::boot_ms();
         let control = ControlClock::resume(saved.as_ref(), &around.boot_id);
         control.offset_us().into_iter().for_each(|offset_us| prober.handle_offset(offset_us));
-        // The stored times are control-plane times, so they wait until that is known.
+        // The resume state is in control plane time, so it can't be used until the clock is
+        // synchronised.
         let resume = if control.is_dated() { around.resume.clone() } else { Resume::default() };
         Self {
             runner: Runner::new(prober.clone(), results_tx, around.metrics.clone()),
@@ -144,7 +145,7 @@ impl<P: Prober> Engine<P> {
         }
     }
 
-    /// Works until it is stopped.
+    /// Runs the main loop until shutdown.
     pub async fn run(mut self, mut inputs: mpsc::Receiver<Input>) {
         let mut rows = Vec::with_capacity(limits::RESULTS_AT_ONCE);
         loop {
@@ -156,6 +157,7 @@ impl<P: Prober> Engine<P> {
             }
             self.seal_if_due(now);
             self.persist_if_due(now);
+
             let blocked = self.is_blocked(now);
             let wait = self.wait(now, blocked);
             let (sealing, results) = (&mut self.sealing, &mut self.results);
@@ -168,6 +170,7 @@ impl<P: Prober> Engine<P> {
                 ready = set::prepared(&mut self.preparing) => Woken::Prepared(ready),
                 () = tokio::time::sleep(wait) => Woken::Time,
             };
+
             match woken {
                 Woken::Rows => rows.drain(..).for_each(|finished| self.finished(finished)),
                 Woken::Prepared(ready) => self.set_prepared(ready),
@@ -177,26 +180,28 @@ impl<P: Prober> Engine<P> {
                     return;
                 }
                 Woken::Input(Some(input)) => self.input(input),
-                // All senders are gone.
+                // All senders have been dropped.
                 Woken::Input(None) => return,
                 Woken::Time => {}
             }
         }
     }
 
-    /// Opens due slots and starts checks, if the last turn is over.
+    /// Advances the schedule, unless the previous tick is still in progress.
     fn look(&mut self, now: Now) {
         if self.turn.is_under_way() {
             return;
         }
         let took = self.turn.end();
-        if let Some(took) = took.filter(|_| self.schedule.is_held()) {
-            self.schedule.handle_turn(i64::try_from(took.as_micros()).unwrap_or(i64::MAX));
+        if let Some(elapsed) = took
+            && self.schedule.is_held()
+        {
+            self.schedule.handle_turn(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX));
         }
         self.schedule.handle_timeout(now);
     }
 
-    /// Whether the schedule waits only for the end of the turn.
+    /// Returns `true` if checks are ready to start as soon as the current tick ends.
     fn is_blocked(&self, now: Now) -> bool {
         let is_due = || self.schedule.next_wakeup().is_some_and(|at| at <= now.control_ms);
         self.schedule.is_held() || (self.turn.is_under_way() && is_due())
@@ -208,21 +213,21 @@ impl<P: Prober> Engine<P> {
         Now { control_ms: control_us.div_euclid(1_000), boot_ms: boot_us / 1_000 }
     }
 
-    /// Control-plane time, or boot time while undated.
+    /// Returns control plane time, or boot time if the clock is not synchronised.
     fn now_us(&self) -> i64 {
         let boot_us = clock::boot_us();
         self.clock.control_us(boot_us).unwrap_or(boot_us)
     }
 
     fn wait(&self, now: Now, blocked: bool) -> Duration {
-        let due = self.schedule.next_wakeup().filter(|_| !blocked);
-        let due = due.map_or(i64::MAX, |at| at.saturating_sub(now.control_ms));
+        let next_wakeup = if blocked { None } else { self.schedule.next_wakeup() };
+        let due = next_wakeup.map_or(i64::MAX, |at| at.saturating_sub(now.control_ms));
         let seal = match self.sealing {
             Some(_) => i64::MAX,
             None => self.batcher.next_seal_ms().saturating_sub(now.boot_ms),
         };
         let wait = due.min(seal).clamp(0, limits::ENGINE_TICK_MS) * 1_000;
-        // `now` is rounded down to milliseconds, so the time since then is subtracted.
+        // Subtract the time elapsed since `now`, which was rounded down to milliseconds.
         let passed = self.now_us() - now.control_ms.saturating_mul(1_000);
         Duration::from_micros(wait.saturating_sub(passed).max(0).unsigned_abs())
     }
@@ -236,6 +241,7 @@ impl<P: Prober> Engine<P> {
                 Effect::Missed(missed) => self.missed(missed, now.boot_ms),
             }
         }
+
         let running = self.schedule.in_flight().len();
         self.around.metrics.probes_in_flight.set(running as i64);
         self.around.status.probes_in_flight.store(running as u32, Relaxed);
@@ -244,7 +250,8 @@ impl<P: Prober> Engine<P> {
     fn missed(&mut self, missed: Missed, boot_ms: i64) {
         let reason = missed.reason.as_str();
         self.around.metrics.missed_slots_total.with_label_values(&[reason]).inc_by(missed.slots());
-        // Slot numbers that are counted from the host's start mean nothing to the control plane.
+        // Before clock synchronisation, slot numbers are relative to boot and meaningless to the
+        // control plane.
         if self.clock.is_dated() {
             self.batcher.handle_missed(missed, boot_ms);
         }
@@ -263,6 +270,7 @@ impl<P: Prober> Engine<P> {
             self.schedule.handle_abandoned(ticket, MissedReason::Overload, now);
             return;
         }
+
         self.batcher.handle_row(row, bytes, undated, now.boot_ms);
         if self.schedule.is_news(ticket, outcome) {
             self.batcher.handle_news(now.boot_ms);
@@ -276,19 +284,21 @@ impl<P: Prober> Engine<P> {
         if self.sealing.is_some() || !due {
             return;
         }
+
         let dated = self.clock.is_dated();
-        let through = self.schedule.complete_through(now.control_ms).filter(|_| dated);
+        let through = if dated { self.schedule.complete_through(now.control_ms) } else { None };
         let forgotten = self.batcher.take_forgotten();
         self.around.metrics.missed_slots_forgotten_total.inc_by(forgotten);
         let drafts = self.batcher.take(through, now.boot_ms);
         if drafts.is_empty() {
             return;
         }
+
         let set_version = self.set.as_ref().map_or(0, |(set, _)| set.version);
         let request = SealRequest { drafts, set_version, now_ms: dated.then_some(now.control_ms) };
         match self.around.spool.seal(request) {
             Ok(answer) => self.sealing = Some(answer),
-            // The spool's thread is too busy.
+            // The spool thread is busy, so retry later.
             Err(request) => self.batcher.handle_put_back(request.drafts, now.boot_ms),
         }
     }
@@ -323,11 +333,13 @@ impl<P: Prober> Engine<P> {
         }
     }
 
-    /// While undated, the engine cannot tell whether an order is still valid.
+    /// Schedules a confirmation round. Orders are ignored until the clock is synchronised, because
+    /// their expiry can't be checked.
     fn take_burst(&mut self, burst: Burst) {
         if !self.clock.is_dated() {
             return;
         }
+
         let now = self.now();
         let became = match self.schedule.handle_burst(burst, now) {
             Ok(()) => BURST_TAKEN,
@@ -354,6 +366,7 @@ impl<P: Prober> Engine<P> {
         self.clock.handle_sample(sent_us, received_us, control_ms);
         let Some(after) = self.clock.offset_us() else { return };
         self.prober.handle_offset(after);
+
         match before {
             None => {
                 info!("control-plane time is known; the schedule starts");
@@ -373,7 +386,8 @@ impl<P: Prober> Engine<P> {
         self.stopping.is_some() && self.schedule.in_flight().len() == 0
     }
 
-    /// Gives up checks that run for too long. Returns `true` when everything is sealed.
+    /// Advances a graceful shutdown, abandoning checks that outlast the grace period. Returns
+    /// `true` when shutdown is complete.
     fn finish_stopping(&mut self, now: Now) -> bool {
         let Some(bound_ms) = self.stopping.as_ref().map(|(_, bound_ms)| *bound_ms) else {
             return false;
@@ -388,8 +402,8 @@ impl<P: Prober> Engine<P> {
         if !self.stop_is_final() {
             return false;
         }
-        // Results that the disk does not accept by then are reported as missed after the next
-        // start.
+
+        // Results that aren't on disk by this deadline are reported as missed after the next start.
         let given_up = now.boot_ms >= bound_ms.saturating_add(STOP_SEAL_MS);
         if given_up || (self.sealing.is_none() && self.batcher.is_empty()) {
             self.persist();
@@ -407,13 +421,14 @@ impl<P: Prober> Engine<P> {
         }
     }
 
-    /// Stores the clock's offset and the used life of the set, without blocking the loop.
+    /// Saves the clock offset and the assignment set's age in the background.
     fn persist(&mut self) {
         let boot_us = clock::boot_us();
         self.persisted_ms = boot_us / 1_000;
         let saved = self.clock.saved(self.around.boot_id, boot_us);
         let life = self.set.as_ref().map(|(_, life)| life.at(self.around.boot_id, boot_us / 1_000));
         let state_dir = self.around.state_dir.clone();
+
         tokio::task::spawn_blocking(move || {
             if let Some(json) = saved.and_then(|saved| serde_json::to_vec(&saved).ok())
                 && let Err(error) = durable::replace(&state_dir.join(OFFSET_FILE), &json)
@@ -429,7 +444,7 @@ impl<P: Prober> Engine<P> {
     }
 }
 
-/// Waits for the answer of the spool's thread. Never ends if there is no request.
+/// Waits for the spool thread's reply. Never resolves if no request is pending.
 async fn answered(sealing: &mut Option<oneshot::Receiver<SealReport>>) -> Option<SealReport> {
     match sealing {
         Some(answer) => answer.await.ok(),
@@ -437,7 +452,7 @@ async fn answered(sealing: &mut Option<oneshot::Receiver<SealReport>>) -> Option
     }
 }
 
-/// How long sealing may take after the time for running checks is over.
+/// Extra time allowed for spooling results after the shutdown grace period for checks.
 const STOP_SEAL_MS: i64 = 2_000;
 const OFFSET_FILE: &str = "clock.json";
 

@@ -1,8 +1,8 @@
-//! Applies a new set. Only changed monitors are prepared.
+//! Applies a new assignment set, preparing only the monitors that changed.
 //!
-//! Compiling patterns, expressions and TLS configurations of thousands of monitors takes time. So
-//! it happens outside of the loop, which continues with the current set. Then the loop applies all
-//! of it at once.
+//! Compiling patterns, expressions and TLS configurations for thousands of monitors is slow, so it
+//! runs in the background while the main loop continues with the current set. The new set is then
+//! applied atomically.
 
 use super::Engine;
 use crate::assignments::store::Life;
@@ -19,11 +19,11 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, info, warn};
 use uuid::Uuid;
 
-/// Prepared checks by monitor and revision, each with the host that it contacts.
+/// Prepared checks and their target hosts, keyed by monitor ID and revision.
 pub(super) type Checks<P> = BTreeMap<(Uuid, u64), Prepared<P>>;
 type Prepared<P> = (Arc<Check<<P as Prober>::Prepared>>, Arc<str>);
 
-/// A set as the schedule needs it. The monitors themselves are dropped after preparation.
+/// The scheduling data of an assignment set. Monitor specs are dropped after preparation.
 #[derive(Debug, Clone)]
 pub(super) struct InForce {
     pub(super) version: u64,
@@ -32,7 +32,7 @@ pub(super) struct InForce {
     places: Vec<Place>,
 }
 
-/// The times of one monitor.
+/// The slot timing of one monitor.
 #[derive(Debug, Clone)]
 struct Place {
     monitor: Uuid,
@@ -56,21 +56,21 @@ impl Place {
     }
 }
 
-/// A set that is prepared.
+/// An assignment set that is ready to apply.
 pub(super) struct Ready<P: Prober> {
     in_force: InForce,
     life: Life,
     checks: Checks<P>,
 }
 
-/// A set in preparation. Dropping this cancels it.
+/// A background task that prepares an assignment set. Cancelled on drop.
 pub(super) struct Preparing<P: Prober> {
     task: JoinHandle<Option<Ready<P>>>,
     _given_up: DropGuard,
 }
 
 impl<P: Prober> Preparing<P> {
-    /// Prepares those monitors of `set` that are not in `checks`.
+    /// Starts preparing the monitors in `set` that aren't already in `checks`.
     fn begin(prober: Arc<P>, checks: Arc<Checks<P>>, set: Arc<HeldSet>, life: Life) -> Self {
         let given_up = CancellationToken::new();
         let asked = given_up.clone();
@@ -85,8 +85,8 @@ impl<P: Prober> Preparing<P> {
     }
 }
 
-/// Waits for the prepared set. Never ends if there is none. Returns `None` if the preparation
-/// failed.
+/// Waits for preparation to finish, returning `None` if it failed. Never resolves if no set is
+/// being prepared.
 pub(super) async fn prepared<P: Prober>(
     preparing: &mut Option<Preparing<P>>,
 ) -> Option<Box<Ready<P>>> {
@@ -100,8 +100,7 @@ pub(super) async fn prepared<P: Prober>(
     }
 }
 
-/// Returns the checks of `set`, and takes those that are in `held`. Returns `None` if it is
-/// cancelled.
+/// Prepares the checks for `set`, reusing those in `existing`. Returns `None` if cancelled.
 fn prepare_all<P: Prober>(
     prober: &P,
     held: &Checks<P>,
@@ -151,7 +150,8 @@ pub(super) fn prepare<P: Prober>(
 }
 
 impl<P: Prober> Engine<P> {
-    /// Starts to prepare `set`. If another set is in preparation, the newest one waits for it.
+    /// Starts preparing `set`. If another set is being prepared, queues `set` instead, replacing
+    /// any set that is already queued.
     pub(super) fn take_set(&mut self, set: Arc<HeldSet>, life: Life) {
         self.around.status.link().region.clone_from(&set.region);
         if self.preparing.is_some() {
@@ -162,7 +162,7 @@ impl<P: Prober> Engine<P> {
         self.preparing = Some(Preparing::begin(prober, checks, set, life));
     }
 
-    /// Applies the prepared set, then prepares the one that waits.
+    /// Applies a prepared set, then starts preparing the queued set, if any.
     pub(super) fn set_prepared(&mut self, ready: Option<Box<Ready<P>>>) {
         self.preparing = None;
         if let Some(ready) = ready {
@@ -170,9 +170,10 @@ impl<P: Prober> Engine<P> {
             let gone = std::mem::replace(&mut self.checks, Arc::new(checks));
             self.set = Some((in_force, life));
             self.apply_set();
-            // Dropping thousands of checks takes time too.
+            // Dropping thousands of checks is slow, so do it off the main loop.
             spawn_blocking(move || drop(gone));
         }
+
         if let Some((set, life)) = self.next_set.take() {
             self.take_set(set, life);
         }
@@ -180,7 +181,7 @@ impl<P: Prober> Engine<P> {
         waiting.into_iter().for_each(|burst| self.take_burst(burst));
     }
 
-    /// Drops the current set and all that are in preparation.
+    /// Discards the active assignment set and any pending sets.
     pub(super) fn drop_sets(&mut self) {
         self.set = None;
         self.preparing = None;
@@ -193,7 +194,8 @@ impl<P: Prober> Engine<P> {
         self.around.metrics.assignments.set(0);
     }
 
-    /// Passes the current set to the schedule, in control-plane time if that is known.
+    /// Passes the active set to the schedule, using control plane time if the clock is
+    /// synchronised.
     pub(super) fn apply_set(&mut self) {
         let Some((set, life)) = &self.set else { return };
         let dated = self.clock.is_dated();
@@ -206,14 +208,17 @@ impl<P: Prober> Engine<P> {
                 Some(placed(place, check, target, dated))
             })
             .collect();
+
         let (version, now) = (set.version, self.now());
         let expires_boot_ms =
             life.at(self.around.boot_id, clock::boot_ms()).expires_boot_ms(set.lifetime_ms);
         info!(version, assignments = assigned.len(), "assignment set in force");
-        // Slots that are counted from the host's start end at once, because no set continues them.
+        // Before clock synchronisation, end removed assignments immediately, because no successor
+        // continues their boot-relative slots.
         let issued_ms = if dated { set.issued_ms } else { i64::MIN };
         self.schedule.replace(assigned, issued_ms, expires_boot_ms, now);
         self.drain_effects(now);
+
         self.around.status.set_version.store(version, Relaxed);
         self.around.status.set_expires_boot_ms.store(expires_boot_ms, Relaxed);
         self.around.metrics.assignment_set_version.set(version as i64);
@@ -223,8 +228,10 @@ impl<P: Prober> Engine<P> {
     }
 }
 
-/// The assignment for the schedule. While undated, slots are counted from the host's start with the
-/// same phase, and the agent takes all of them.
+/// Builds an assignment for the schedule.
+///
+/// If the clock is not synchronised, slots are counted from boot with the same phase, and this
+/// agent runs all of them.
 fn placed<C>(place: &Place, check: C, target: Arc<str>, dated: bool) -> Assigned<C> {
     let phase = place.anchor_ms.rem_euclid(place.interval_ms);
     let (anchor_ms, first_slot) = if dated {

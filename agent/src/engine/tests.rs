@@ -1,4 +1,4 @@
-//! The loop while something else is going on.
+//! Tests that the engine keeps running checks during background work.
 
 use super::*;
 use crate::assignments::HeldAssignment;
@@ -12,17 +12,18 @@ use std::sync::{Condvar, Mutex};
 use uuid::Uuid;
 
 const NEW: u128 = 3_000;
-/// Checks of the old monitor that must be made while the new ones are prepared.
+/// Number of times the existing monitor must be checked while the new monitors are being prepared.
 const MEANWHILE: u32 = 3;
-/// Nothing here takes so long unless it never comes.
+/// A generous timeout that only expires if the test is stuck.
 const NEVER: Duration = Duration::from_secs(20);
 
-/// Preparing the first new monitor takes until the old one was checked some more.
+/// A prober that blocks preparation of the first new monitor until the existing monitor has been
+/// checked several more times.
 #[derive(Default)]
 struct Patient {
     checks: Mutex<u32>,
     checked: Condvar,
-    /// Checks of the old monitor when the first new one was prepared.
+    /// Number of checks of the existing monitor that ran while preparation was blocked.
     waited_for: Mutex<Option<u32>>,
     prepared: Mutex<BTreeMap<String, u32>>,
 }
@@ -104,6 +105,7 @@ async fn a_set_of_thousands_is_prepared_beside_the_checks_that_are_due() {
         status: status.clone(),
         caps: Caps { in_flight: 100, per_target: 100 },
     };
+
     let prober = Arc::new(Patient::default());
     let (inputs, received) = mpsc::channel(8);
     let engine = tokio::spawn(Engine::new(around, prober.clone()).run(received));
@@ -111,17 +113,20 @@ async fn a_set_of_thousands_is_prepared_beside_the_checks_that_are_due() {
         let life = Life::begin(version, boot_id, clock::boot_ms());
         inputs.send(Input::Set(set(version, new), life)).await.expect("the engine");
     };
+
     send(1, 0).await;
     until("a check", || *prober.checks.lock().expect("a number") > 0).await;
     send(2, NEW).await;
-    // It comes while the one before is prepared, and leaves half of that out again.
+    // This set arrives while the previous set is being prepared, and removes half of its monitors.
     send(3, NEW / 2).await;
     until("the last set is in force", || status.set_version.load(Relaxed) == 3).await;
+
     let (done, stopped) = oneshot::channel();
     inputs.send(Input::Stop(done)).await.expect("the engine");
     stopped.await.expect("it stops in order");
     engine.await.expect("no panic");
     spool.shut_down().await;
+
     let waited_for = prober.waited_for.lock().expect("notes").expect("prepared");
     assert!(waited_for >= MEANWHILE, "{waited_for} checks were made meanwhile");
     let prepared = prober.prepared.lock().expect("notes");

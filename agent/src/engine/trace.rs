@@ -1,4 +1,4 @@
-//! Carries out an order to trace a route, outside of the schedule. Nothing is stored.
+//! Runs traceroutes on request, independently of the schedule. Results are not spooled.
 
 use super::Engine;
 use crate::runner::Prober;
@@ -6,7 +6,8 @@ use hyperverge_protocol::wire::{TraceAnswer, TraceEnd, TraceOrder, agent_frame::
 use tokio::sync::mpsc;
 
 impl<P: Prober> Engine<P> {
-    /// Answers every order that has not expired, also if it makes no trace.
+    /// Starts a traceroute. Every unexpired order gets a response, even if the traceroute can't
+    /// run.
     pub(super) fn take_trace(&mut self, order: TraceOrder, answers: mpsc::Sender<Body>) {
         if self.clock.is_dated() && self.now().control_ms >= order.expires_ms {
             return;
@@ -24,7 +25,7 @@ impl<P: Prober> Engine<P> {
             let mut answer =
                 traced.unwrap_or_else(|message| TraceAnswer { end, message, ..Default::default() });
             answer.trace_id = order.trace_id;
-            // The link is gone only when the agent stops.
+            // Sending only fails if the agent is shutting down.
             let _gone = answers.send(Body::Trace(answer)).await;
         });
     }

@@ -1,4 +1,4 @@
-//! Checks a monitor that nobody has saved, once and outside of the schedule. Nothing is stored.
+//! Test runs: one-off checks of unsaved monitors, which bypass the schedule and the spool.
 
 use super::{Engine, set};
 use crate::assignments::{HeldAssignment, Trial};
@@ -14,8 +14,8 @@ use tokio::task::spawn_blocking;
 use tracing::warn;
 
 impl<P: Prober> Engine<P> {
-    /// Makes the check. If too many are running, it is dropped, and the control plane reports a
-    /// missing answer.
+    /// Starts a test run. If too many are already running, the order is dropped and the control
+    /// plane reports that it got no response.
     pub(super) fn take_trial(&mut self, trial: Trial, answers: mpsc::Sender<Body>) {
         let Trial { id, region, spec_json, traceparent, expires_ms, preview } = trial;
         if self.clock.is_dated() && self.now().control_ms >= expires_ms {
@@ -25,6 +25,7 @@ impl<P: Prober> Engine<P> {
             warn!(trial = %id, "too many checks of unsaved monitors are under way; this one is dropped");
             return;
         };
+
         let held = HeldAssignment {
             monitor: id,
             revision: 0,
@@ -38,15 +39,18 @@ impl<P: Prober> Engine<P> {
         let offset_us = self.clock.offset_us().unwrap_or(0);
         let previewing = self.prober.previewing().filter(|_| preview);
         let prober = previewing.map_or_else(|| self.prober.clone(), Arc::new);
+
         tokio::spawn(async move {
             let _place = place;
             let (with, region): (_, Arc<str>) = (prober.clone(), region.into());
             let prepared = spawn_blocking(move || set::prepare(&*with, &held, &region)).await;
             let Ok((check, _)) = prepared else { return };
+
             let dated = |moment: Moment| moment.boot_us.saturating_add(offset_us);
             let started_us = dated(Moment::now());
             let mut seen = runner::check(&*prober, &check, 0, None).await;
             let ended_us = dated(Moment::now());
+
             let (due_us, burst) = (started_us, None);
             let timing =
                 Timing { monitor: id, revision: 0, slot: 0, due_us, burst, started_us, ended_us };
@@ -54,7 +58,7 @@ impl<P: Prober> Engine<P> {
             let preview = seen.preview.take().map(|preview| *preview);
             let row = rows::row(timing, seen, check.trace_seed()).encode_to_vec().into();
             let answer = TrialAnswer { trial_id, row, preview };
-            // The link is gone only when the agent stops.
+            // Sending only fails if the agent is shutting down.
             let _gone = answers.send(Body::Trial(answer)).await;
         });
     }

@@ -1,16 +1,16 @@
-//! Measures how long started checks wait until the runtime runs them.
+//! Measures the delay between spawning a check and its first poll.
 //!
-//! This wait shows how busy the runtime is, because every check waits as long whenever it
-//! continues. The engine's own wait would not show it: with several threads the engine may run at
-//! once while others queue. A turn ends when all its checks have run, and its length is the longest
-//! wait.
+//! This delay indicates how busy the runtime is, because a check sees the same delay every time it
+//! is woken. The engine's own latency is no substitute: with several worker threads, it may run
+//! immediately while other tasks queue. A tick ends once all of its checks have been polled, and
+//! its duration is the longest delay.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
-/// See the documentation of this module.
+/// Tracks the checks spawned in one scheduler tick until each has been polled.
 #[derive(Debug, Default)]
 pub(crate) struct Turn {
     shared: Arc<Shared>,
@@ -19,13 +19,13 @@ pub(crate) struct Turn {
 
 #[derive(Debug, Default)]
 struct Shared {
-    /// Started checks that have not run yet.
+    /// Number of spawned checks that haven't been polled yet.
     waiting: AtomicUsize,
     longest_us: AtomicU64,
     over: Notify,
 }
 
-/// A started check that has not run yet. Dropping it ends its wait too.
+/// Held by a spawned check until its first poll. Dropping the guard also releases the tick.
 #[derive(Debug)]
 pub(crate) struct Waiting {
     shared: Arc<Shared>,
@@ -33,26 +33,26 @@ pub(crate) struct Waiting {
 }
 
 impl Turn {
-    /// Starts the wait of a check.
+    /// Registers a check that was spawned at `now`.
     pub(crate) fn start(&mut self, now: Instant) -> Waiting {
         self.begun = true;
         self.shared.waiting.fetch_add(1, Ordering::Relaxed);
         Waiting { shared: self.shared.clone(), since: now }
     }
 
-    /// Whether a started check has not run yet.
+    /// Returns `true` if any spawned check hasn't been polled yet.
     pub(crate) fn is_under_way(&self) -> bool {
         self.shared.waiting.load(Ordering::Acquire) > 0
     }
 
-    /// Waits until all started checks have run.
+    /// Waits until every spawned check has been polled.
     pub(crate) async fn over(&self) {
         while self.is_under_way() {
             self.shared.over.notified().await;
         }
     }
 
-    /// Ends the turn. Returns its length if a check was started in it.
+    /// Ends the tick and returns its duration, or `None` if it spawned no checks.
     pub(crate) fn end(&mut self) -> Option<Duration> {
         let longest_us = self.shared.longest_us.swap(0, Ordering::Relaxed);
         std::mem::take(&mut self.begun).then_some(Duration::from_micros(longest_us))
@@ -60,7 +60,7 @@ impl Turn {
 }
 
 impl Waiting {
-    /// The check runs.
+    /// Records that the check was first polled at `now`.
     pub(crate) fn end(self, now: Instant) {
         let waited = now.saturating_duration_since(self.since).as_micros();
         let waited = u64::try_from(waited).unwrap_or(u64::MAX);
@@ -91,7 +91,7 @@ mod tests {
         second.end(began + Duration::from_millis(7));
         first.end(began + Duration::from_millis(2));
         assert!(turn.is_under_way() && turn.over().now_or_never().is_none());
-        // A check that is never run is waited for no longer.
+        // Dropping a check that was never polled must also end the tick.
         drop(third);
         assert!(turn.over().now_or_never().is_some());
         assert_eq!(turn.end(), Some(Duration::from_millis(7)));

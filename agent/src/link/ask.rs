@@ -1,11 +1,11 @@
-//! One request without a session: an enrolment, a next key, or the question whether this agent may take part.
+//! One-off requests outside a session: enrolment, key rotation and enrolment status.
 
 use super::connect::Link;
 use super::frames::{self, LinkIoError};
 use crate::limits;
 use hyperverge_protocol::wire::{Enrolled, Refusal, RefusalCode, agent_frame, control_frame};
 
-/// Sends `request`, waits for its answer, and closes the link.
+/// Sends `request`, waits for the response, and closes the link.
 pub async fn ask(
     link: Link,
     request: agent_frame::Body,
@@ -26,7 +26,7 @@ pub async fn ask(
     answer.unwrap_or_else(|_| Err(LinkIoError::Lost("no answer in time".to_owned())))
 }
 
-/// The refusal's message, and what an operator can do about it.
+/// Appends advice for the operator to a rejection message.
 pub fn with_remedy(code: RefusalCode, message: &str) -> String {
     const AGAIN: &str = "stop the agent, empty its state_dir, and enrol it with a new token";
     match code {

@@ -1,5 +1,5 @@
-//! Connects to the control plane. Tries several routes side by side, and the first handshake with a
-//! pinned key wins.
+//! Connects to the control plane by racing several routes. The first handshake with a pinned key
+//! wins.
 
 use super::tls::TlsSetupError;
 use super::{quic, websocket};
@@ -16,7 +16,8 @@ use hyperverge_tunnel::websocket::Pump;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// The layer in which a connection failed. `doctor` names it.
+/// An error connecting to the control plane. `doctor` uses the variant to report which layer
+/// failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     #[error("cannot look up {address}: {cause}")]
@@ -42,7 +43,7 @@ pub enum ConnectError {
 }
 
 impl ConnectError {
-    /// Whether something answered with another key.
+    /// Returns `true` if any peer presented a key that isn't pinned.
     pub fn has_wrong_pin(&self) -> bool {
         match self {
             Self::Several(all) => all.iter().any(Self::has_wrong_pin),
@@ -64,7 +65,7 @@ impl std::fmt::Debug for Link {
     }
 }
 
-/// What carries the stream of a [`Link`].
+/// The underlying transport of a [`Link`].
 #[derive(Debug)]
 pub enum Carrier {
     Quic { connection: quinn::Connection, endpoint: quinn::Endpoint },
@@ -72,7 +73,7 @@ pub enum Carrier {
 }
 
 impl Carrier {
-    /// How many packets have arrived.
+    /// Returns the total number of packets received.
     pub(super) fn packets(&self) -> u64 {
         match self {
             Self::Quic { connection, .. } => connection.stats().udp_rx.datagrams,
@@ -80,7 +81,7 @@ impl Carrier {
         }
     }
 
-    /// The gateway's address, if the connection leads straight to it.
+    /// Returns the gateway's address, if connected directly.
     pub(super) fn peer(&self) -> Option<SocketAddr> {
         match self {
             Self::Quic { connection, .. } => Some(connection.remote_address()),
@@ -88,7 +89,7 @@ impl Carrier {
         }
     }
 
-    /// Closes the connection, and discards what is not sent yet.
+    /// Closes the connection, discarding any unsent data.
     pub async fn close(self) {
         if let Self::Quic { connection, endpoint } = self {
             connection.close(quinn::VarInt::from_u32(0), b"");
@@ -97,7 +98,7 @@ impl Carrier {
     }
 }
 
-/// What an agent needs to connect.
+/// Opens authenticated connections to the control plane.
 #[derive(Debug, Clone)]
 pub struct Connector {
     pub key: SigningKey,
@@ -106,12 +107,12 @@ pub struct Connector {
 }
 
 impl Connector {
-    /// Connects with `key` to the control plane of an enrolment.
+    /// Creates a connector that authenticates with `key` and trusts the enrolment's pinned keys.
     pub fn new(config: &Config, key: AgentKey, enrolled: &Enrolled) -> Self {
         Self { key: key.signing, pins: enrolled.pins.clone(), settings: config.link.clone() }
     }
 
-    /// Makes the attempts until one succeeds. QUIC leaves out the address `skip`.
+    /// Races `attempts` and returns the first link to connect. QUIC attempts skip `excluded_peer`.
     pub async fn connect(
         &self,
         attempts: Vec<Attempt>,
@@ -123,7 +124,7 @@ impl Connector {
         race(attempts.into_iter().map(open).collect()).await
     }
 
-    /// Connects by one route.
+    /// Connects using a single route.
     pub async fn open(&self, route: Route, skip: Option<SocketAddr>) -> Result<Link, ConnectError> {
         let (stream, carrier) = match &route {
             Route::Quic(address) => quic::connect(self, address, skip).await?,
@@ -133,8 +134,8 @@ impl Connector {
     }
 }
 
-/// Starts each attempt after its delay, or when all earlier ones have failed. The first success
-/// ends the others.
+/// Starts each attempt after its delay, or as soon as all earlier attempts have failed. The first
+/// success cancels the rest.
 pub(super) async fn race<T>(
     attempts: Vec<(Duration, impl Future<Output = Result<T, ConnectError>>)>,
 ) -> Result<T, ConnectError> {
@@ -155,6 +156,7 @@ pub(super) async fn race<T>(
             }
         }
     }
+
     match errors.len() {
         0 | 1 => Err(errors.pop().unwrap_or(ConnectError::Nothing)),
         _ => Err(ConnectError::Several(errors)),

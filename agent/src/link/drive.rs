@@ -1,7 +1,7 @@
-//! Runs one connection, as `hyperverge_agent_core::session` decides.
+//! Drives the `hyperverge_agent_core::session` state machine over one connection.
 //!
-//! The loop never waits for the network, so heartbeats and acknowledgements continue while a batch
-//! is sent.
+//! The loop never blocks on network writes, so heartbeats and acknowledgements are still handled
+//! while a batch is being sent.
 
 use super::connect::Link;
 use super::frames::LinkIoError;
@@ -27,10 +27,10 @@ use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, info};
 
-/// The longest wait of the loop.
+/// Maximum time that the loop sleeps between iterations.
 const TICK_MS: i64 = 1_000;
 
-/// Why a connection ended.
+/// The reason that a connection ended.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Ended {
     #[error(transparent)]
@@ -61,6 +61,7 @@ impl LinkTask {
         let mut wires = Wires::start(link);
         self.session.handle_connected(clock::boot_ms());
         let Err(ended) = self.converse(&mut wires, stop).await;
+
         self.session.handle_disconnected();
         self.spool.set_session(false);
         self.status.link().session = None;
@@ -91,6 +92,7 @@ impl LinkTask {
                 let stall = wires.stall();
                 self.search(&mut search, (&wires.route, wires.carrier.peer()), stall);
             }
+
             match self.woken(wires, &mut search, stop, stopping_ms, blocked).await {
                 Woken::Frame(frame) => {
                     let (frame, at_us) = frame.ok_or(LinkIoError::Closed)?;
@@ -146,7 +148,7 @@ impl LinkTask {
         }
     }
 
-    /// Tells the session about newly sealed batches.
+    /// Queues any newly spooled batches in the session.
     pub(super) fn note_sealed(&mut self) {
         let numbers = *self.numbers.borrow_and_update();
         for lane in Lane::ALL {
@@ -158,14 +160,15 @@ impl LinkTask {
         self.seen.backlog = self.seen.backlog.max(numbers.backlog);
     }
 
-    /// Publishes how many batches are not acknowledged, and returns that.
+    /// Publishes the number of unacknowledged batches to the agent's status, and returns it.
     pub(super) fn note_waiting(&self) -> usize {
         let waiting = Lane::ALL.into_iter().map(|lane| self.session.waiting(lane)).sum();
         self.status.link().waiting_batches = waiting;
         waiting
     }
 
-    /// Carries out the session's effects. Returns `true` if a batch waits for room in the queue.
+    /// Performs all of the session's pending effects. Returns `true` if the send queue has no room
+    /// for more batches.
     async fn do_effects(&mut self, wires: &mut Wires) -> Result<bool, Ended> {
         loop {
             let room = wires.outgoing.capacity() > limits::FRAMES_RESERVED;
@@ -237,6 +240,7 @@ impl LinkTask {
         for (lane, number) in outcome.filled {
             self.session.handle_sealed(lane, number);
         }
+
         self.note_sealed();
         self.session.handle_reconciled(clock::boot_ms());
     }
@@ -284,7 +288,7 @@ impl LinkTask {
     }
 }
 
-/// The capabilities of this agent, sorted.
+/// Returns the capabilities that this agent advertises, sorted.
 fn offered() -> Vec<String> {
     let mut words = capabilities();
     let link = [

@@ -1,5 +1,5 @@
-//! Reads and writes frames on a stream. The length of a frame is checked before memory is
-//! allocated. `wires.rs` has the tasks and queues.
+//! Reads and writes length-prefixed frames. A frame's length is validated before allocating. The
+//! tasks and queues are in `connection.rs`.
 
 use bytes::{Bytes, BytesMut};
 use hyperverge_protocol::frame::{self, FrameError};
@@ -7,7 +7,7 @@ use hyperverge_protocol::wire::{AgentFrame, ControlFrame, agent_frame};
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// Why reading or writing failed.
+/// An error reading or writing a frame.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkIoError {
     #[error("the control plane closed the stream")]
@@ -28,7 +28,7 @@ impl From<io::Error> for LinkIoError {
     }
 }
 
-/// Reads the next message. Cancelling it loses data.
+/// Reads the next frame. This is not cancel safe: cancelling it loses data.
 pub async fn read(recv: &mut (impl AsyncRead + Unpin)) -> Result<ControlFrame, LinkIoError> {
     let mut prefix = [0; frame::PREFIX_BYTES];
     recv.read_exact(&mut prefix).await?;
@@ -38,24 +38,24 @@ pub async fn read(recv: &mut (impl AsyncRead + Unpin)) -> Result<ControlFrame, L
     Ok(frame::decode(body.freeze())?)
 }
 
-/// Encodes a message.
+/// Encodes a message as a length-prefixed frame.
 pub fn encode(body: agent_frame::Body) -> Result<Bytes, FrameError> {
     frame::encode(&AgentFrame { body: Some(body) })
 }
 
-/// The [`AgentFrame`] of a sealed batch. Its envelope is encoded already.
+/// A wire-compatible [`AgentFrame`] for a batch whose envelope is already encoded.
 #[derive(Clone, PartialEq, prost::Message)]
 struct BatchFrame {
     #[prost(bytes = "bytes", tag = "4")]
     result_batch: Bytes,
 }
 
-/// Encodes a message with a batch. `envelope` comes from the spool.
+/// Wraps an encoded batch envelope from the spool in a frame.
 pub fn encode_batch(envelope: Bytes) -> Result<Bytes, FrameError> {
     frame::encode(&BatchFrame { result_batch: envelope })
 }
 
-/// Writes one message.
+/// Writes and flushes an encoded frame.
 pub async fn write(send: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> Result<(), LinkIoError> {
     send.write_all(bytes).await?;
     Ok(send.flush().await?)

@@ -1,4 +1,4 @@
-//! Follows the keys of the control plane and of the agent while they change.
+//! Handles rotation of the control plane's keys and the agent's own key.
 
 use super::drive::Ended;
 use super::task::LinkTask;
@@ -12,11 +12,13 @@ use prost::Message;
 use tracing::{info, warn};
 
 impl LinkTask {
-    /// Reads what `rotate-key` or `enroll` has stored meanwhile. Returns whether a key has changed.
+    /// Reloads keys from disk, picking up changes made by `rotate-key` or `enroll`. Returns `true`
+    /// if any key changed.
     pub(super) fn reload_keys(&mut self) -> bool {
         let stored = identity::load(&self.state_dir).ok().flatten();
         let stored = stored.filter(|(key, _)| key.agent_id == self.enrolled.agent_id);
         let Some((key, enrolled)) = stored else { return false };
+
         let has_new_key = key.signing != self.connector.key;
         let is_enrolled_again = !enrolled.has_keys_of(&self.enrolled);
         if has_new_key {
@@ -30,8 +32,9 @@ impl LinkTask {
         has_new_key || is_enrolled_again
     }
 
-    /// Trusts the keys of `learned` once they are on the disk, and then reports them. An operator
-    /// retires a key on the strength of that report.
+    /// Saves the keys in `updated`, then trusts them and reports them to the control plane.
+    ///
+    /// The keys must be on disk first, because operators rely on that report to retire old keys.
     pub(super) async fn learn_keys(
         &mut self,
         learned: Enrolled,
@@ -54,7 +57,7 @@ impl LinkTask {
         Ok(())
     }
 
-    /// Stores a changed enrolment. Returns whether that worked.
+    /// Saves an updated enrolment. Returns `true` on success.
     pub(super) async fn save(&self, changed: &Enrolled) -> bool {
         let (state_dir, before) = (self.state_dir.clone(), self.enrolled.clone());
         let after = changed.clone();
@@ -66,7 +69,7 @@ impl LinkTask {
         })
     }
 
-    /// Uses the addresses and keys of `enrolled` from now on.
+    /// Switches to the addresses and keys in `enrolment`.
     pub(super) fn adopt(&mut self, enrolled: Enrolled) {
         let transport = self.connector.settings.transport;
         enrolled.addresses.fill(&mut self.routes, enrolled.agent_id, transport);
@@ -75,7 +78,7 @@ impl LinkTask {
         self.enrolled = enrolled;
     }
 
-    /// A stored batch with the signature of the present key. Its payload stays the same.
+    /// Re-signs a spooled batch if it was signed with an older key. The payload is unchanged.
     pub(super) fn with_present_key(&self, stored: Bytes) -> Bytes {
         let key = &self.connector.key;
         match Envelope::decode(stored.clone()) {

@@ -1,17 +1,18 @@
-//! The link to the control plane: one stream of frames, with raw public keys on both sides.
+//! The link to the control plane: a single stream of frames, mutually authenticated with raw public
+//! keys.
 //!
-//! | file | does |
+//! | Module | Responsibility |
 //! |---|---|
-//! | [`connect`] | tries the routes, with `quic` and `websocket` |
-//! | [`tls`] | authenticates both sides |
-//! | [`frames`] | reads and writes messages |
-//! | [`ask`] | makes one request without a session |
-//! | `wires` | runs the reader and the writer of a session |
-//! | [`drive`] | does what the session (`hyperverge_agent_core::session`) decides |
-//! | `receive` | handles what the control plane sends |
-//! | `search` | looks for a better route, and learns addresses |
-//! | `keys` | follows keys that change |
-//! | [`task`] | reconnects for ever |
+//! | [`connect`] | Races routes, using `quic` and `websocket` |
+//! | [`tls`] | Authenticates both peers |
+//! | [`frames`] | Reads and writes messages |
+//! | [`request`] | Sends one-off requests outside a session |
+//! | `connection` | Runs a connection's reader and writer tasks |
+//! | [`drive`] | Drives the `hyperverge_agent_core::session` state machine |
+//! | `receive` | Handles incoming frames |
+//! | `search` | Looks for a better route, and handles address updates |
+//! | `keys` | Handles key rotation |
+//! | [`task`] | Runs the reconnect loop |
 
 pub mod ask;
 pub mod connect;

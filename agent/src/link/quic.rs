@@ -1,4 +1,4 @@
-//! The link over QUIC.
+//! The QUIC transport for the control plane link.
 
 use super::connect::{Carrier, ConnectError, Connector, race};
 use super::tls::{self, PinWatch, SERVER_NAME, TlsSetupError};
@@ -10,7 +10,8 @@ use quinn::{ClientConfig, ConnectionError, Endpoint, IdleTimeout, TransportConfi
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
-/// Connects to one of the addresses of `host:port`. Each agent tries them in its own order.
+/// Resolves `host:port` and connects to one of its IP addresses. Each agent tries the addresses in
+/// a different order.
 pub(super) async fn connect(
     connector: &Connector,
     address: &str,
@@ -47,6 +48,7 @@ async fn handshake(
     let tls = QuicClientConfig::try_from(tls).map_err(|_| TlsSetupError::Quic)?;
     let mut config = ClientConfig::new(Arc::new(tls));
     config.transport_config(Arc::new(transport()));
+
     let local: IpAddr = match peer {
         SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
@@ -61,6 +63,7 @@ async fn handshake(
         let (send, recv) = connection.open_bi().await?;
         Ok((connection, tokio::io::join(recv, send)))
     };
+
     match tokio::time::timeout(limits::CONNECT_TIMEOUT, opening).await {
         Ok(Ok((connection, stream))) => {
             Ok((Box::new(stream), Carrier::Quic { connection, endpoint }))
@@ -73,7 +76,7 @@ async fn handshake(
     }
 }
 
-/// The transport settings of the agent. The gateway has its own.
+/// Builds the agent's QUIC transport configuration. The gateway is configured separately.
 fn transport() -> TransportConfig {
     let mut transport = TransportConfig::default();
     transport
@@ -85,7 +88,7 @@ fn transport() -> TransportConfig {
         .receive_window(VarInt::from_u32(limits::CONNECTION_WINDOW))
         .send_window(limits::SEND_WINDOW)
         .datagram_receive_buffer_size(None)
-        // Segmentation offload fails on too many hosts.
+        // Disable UDP segmentation offload, because it is broken on too many hosts.
         .enable_segmentation_offload(false);
     transport
 }

@@ -66,7 +66,7 @@ impl LinkTask {
                     Err(error) => warn!(%error, "refused an order for a trace"),
                 }
             }
-            // A newer control plane may send messages that this version does not know.
+            // Ignore unknown frames, which a newer control plane may send.
             Some(control_frame::Body::Enrolled(_)) | None => {}
         }
         Ok(())
@@ -100,6 +100,7 @@ impl LinkTask {
         if let Some(assignment_keys) = complete.keys.clone() {
             self.learn_keys(Enrolled { assignment_keys, ..self.enrolled.clone() }, wires).await?;
         }
+
         let version = complete.set.version;
         let life = Life::begin(version, self.boot_id, clock::boot_ms());
         let (state_dir, saved_life) = (self.state_dir.clone(), life.clone());
@@ -121,7 +122,8 @@ impl LinkTask {
     }
 }
 
-/// A busy control plane refuses every batch, and logs it itself, so this is only a debug message.
+/// Logs a rejection. Transient rejections use debug level, because a busy control plane rejects
+/// every batch and logs the condition itself.
 fn log_refusal(refusal: &Refusal) {
     let (code, message) = (refusal.code().as_str_name(), &refusal.message);
     match refusal.code() {

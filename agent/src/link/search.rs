@@ -1,4 +1,5 @@
-//! Looks for another route while a session runs, and keeps the addresses that the agent learns.
+//! Searches for alternative routes during a session, and saves address updates from the control
+//! plane.
 
 use super::connect::{ConnectError, Link};
 use super::drive::Ended;
@@ -17,16 +18,17 @@ use std::net::SocketAddr;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info, warn};
 
-/// Attempts under way. Dropping this ends them.
+/// A background attempt to connect over another route. Cancelled on drop.
 #[derive(Debug)]
 pub(super) struct Search {
-    /// `None`: the session works, but not on the best route.
+    /// The stall that prompted the search, or `None` if the session is healthy but not on the
+    /// preferred route.
     stall: Option<Stall>,
     task: AbortOnDropHandle<Result<Link, ConnectError>>,
 }
 
-/// Waits until the search has found a route. Returns `None` if it has failed, and never ends
-/// without a search.
+/// Waits for the search to connect, returning `None` if it fails. Never resolves if no search is
+/// running.
 pub(super) async fn found(search: &mut Option<Search>) -> Option<(Link, Option<Stall>)> {
     let Some(running) = search else { return std::future::pending().await };
     let (ended, stall) = ((&mut running.task).await, running.stall);
@@ -36,7 +38,8 @@ pub(super) async fn found(search: &mut Option<Search>) -> Option<(Link, Option<S
 }
 
 impl LinkTask {
-    /// Starts a search if one is due, and ends one whose reason is gone.
+    /// Starts a route search if one is due, and cancels the running search if the stall state has
+    /// changed.
     pub(super) fn search(
         &mut self,
         search: &mut Option<Search>,
@@ -51,13 +54,15 @@ impl LinkTask {
         if attempts.is_empty() {
             return;
         }
+
         let connector = self.connector.clone();
-        let skip = peer.filter(|_| stall == Some(Stall::Unacknowledged));
-        let task = tokio::spawn(async move { connector.connect(attempts, skip).await });
+        let excluded_peer = if stall == Some(Stall::Unacknowledged) { peer } else { None };
+        let task = tokio::spawn(async move { connector.connect(attempts, excluded_peer).await });
         *search = Some(Search { stall, task: AbortOnDropHandle::new(task) });
     }
 
-    /// Takes the addresses and keys of a statement that a pinned key has signed for this agent.
+    /// Applies an announcement of addresses and link keys, if it was signed for this agent by a
+    /// pinned key.
     pub(super) async fn handle_addresses(
         &mut self,
         envelope: &Envelope,
@@ -72,6 +77,7 @@ impl LinkTask {
             warn!("refused a statement about the control plane's addresses");
             return Ok(());
         };
+
         let mut known = self.enrolled.addresses.clone();
         if known.learn(addresses, url) {
             info!(addresses = ?known.quic, url = known.url, "the control plane has new addresses");
@@ -81,7 +87,7 @@ impl LinkTask {
         self.learn_keys(Enrolled { pins, ..self.enrolled.clone() }, wires).await
     }
 
-    /// Notes that a session works on `route`.
+    /// Remembers `route` as the last route that worked.
     pub(super) async fn handle_working(&mut self, route: &Route) {
         let mut known = self.enrolled.addresses.clone();
         known.last = Some(route.address().to_owned());
@@ -90,7 +96,7 @@ impl LinkTask {
         }
     }
 
-    /// Uses the addresses even if the disk does not take them.
+    /// Switches to `addresses`, even if they can't be saved to disk.
     async fn keep_addresses(&mut self, addresses: KnownAddresses) {
         let changed = Enrolled { addresses, ..self.enrolled.clone() };
         self.save(&changed).await;

@@ -1,5 +1,4 @@
-//! Keeps a session with the control plane. Connects, runs the session until it ends, waits, and
-//! connects again.
+//! Maintains a session with the control plane, reconnecting with backoff whenever it ends.
 
 use super::ask::with_remedy;
 use super::connect::{ConnectError, Connector, Link};
@@ -27,7 +26,7 @@ use tracing::{error, info, warn};
 
 const BACKOFF: Backoff = Backoff { first: limits::RECONNECT_FIRST, cap: limits::RECONNECT_CAP };
 
-/// What the link needs.
+/// The link task's configuration and shared dependencies.
 #[derive(Debug)]
 pub struct Surroundings {
     pub connector: Connector,
@@ -35,17 +34,17 @@ pub struct Surroundings {
     pub state_dir: PathBuf,
     pub boot_id: [u8; 16],
     pub host_name: String,
-    /// Version of the current set from the disk, or 0.
+    /// Version of the cached assignment set, or 0 if there is none.
     pub set_version: u64,
     pub spool: Spool,
     pub engine: mpsc::Sender<Input>,
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
-    /// Asks to announce a stop. The answer says whether another agent takes over.
+    /// Requests to announce a shutdown. The reply indicates whether another agent will take over.
     pub leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
 }
 
-/// See the documentation of this module.
+/// The task that owns the connection to the control plane.
 #[derive(Debug)]
 pub struct LinkTask {
     pub(super) connector: Connector,
@@ -57,29 +56,29 @@ pub struct LinkTask {
     pub(super) host_name: String,
     pub(super) spool: Spool,
     pub(super) numbers: watch::Receiver<Numbers>,
-    /// The queue for the engine's answers to orders for trials and traces.
+    /// Channel for the results of test runs and traceroutes.
     pub(super) answers: (mpsc::Sender<agent_frame::Body>, mpsc::Receiver<agent_frame::Body>),
-    /// The session knows all batches below these numbers.
+    /// All batches below these sequence numbers have been queued in the session.
     pub(super) seen: Numbers,
     pub(super) session: Session,
     pub(super) assembler: Assembler,
     pub(super) engine: mpsc::Sender<Input>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) status: Arc<Status>,
-    /// When the current frame arrived, on the boot clock.
+    /// Boot clock time at which the frame being handled arrived.
     pub(super) received_us: i64,
     pub(super) reconnects: Reconnects,
     pub(super) leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
-    /// Whether the control plane reads which of its keys the agent trusts.
+    /// Whether the control plane accepts reports of the keys that the agent trusts.
     pub(super) may_report_keys: bool,
-    /// Whether the control plane answers the announcement of a stop.
+    /// Whether the control plane responds to shutdown announcements.
     pub(super) may_leave: bool,
-    /// Waits for that answer.
+    /// Receives the control plane's response to a pending shutdown announcement.
     pub(super) leaving: Option<oneshot::Sender<bool>>,
 }
 
 impl LinkTask {
-    /// A link whose session begins with the batches in the spool.
+    /// Creates a link task, queueing the unacknowledged batches recovered from the spool.
     pub fn new(around: Surroundings, found: Found) -> Self {
         let mut assembler =
             Assembler::new(around.enrolled.assignment_keys.clone(), around.enrolled.agent_id, 0);
@@ -87,6 +86,7 @@ impl LinkTask {
         let Enrolled { agent_id, region, addresses, .. } = &around.enrolled;
         around.status.link().agent = agent_id.to_string();
         around.status.link().region.clone_from(region);
+
         Self {
             routes: addresses.routes(*agent_id, around.connector.settings.transport),
             connector: around.connector,
@@ -113,20 +113,23 @@ impl LinkTask {
         }
     }
 
-    /// Runs the link on its own thread, and returns a receiver for its end. So busy checks do not
-    /// delay heartbeats and batches, and do not distort the clock samples.
+    /// Runs the link on a dedicated thread, and returns a receiver that resolves when it exits.
+    ///
+    /// The separate thread keeps heavy check load from delaying heartbeats and batches, or skewing
+    /// clock samples.
     pub fn spawn(self, stop: CancellationToken) -> io::Result<oneshot::Receiver<()>> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let (ended, answer) = oneshot::channel();
         std::thread::Builder::new().name("link".to_owned()).spawn(move || {
             runtime.block_on(self.run(stop));
-            // The receiver is gone only when the agent stops.
+            // The receiver is only dropped if the agent is shutting down.
             let _gone = ended.send(());
         })?;
         Ok(answer)
     }
 
-    /// Works until `stop`. Then sends what it can within a few seconds.
+    /// Runs until `stop` is cancelled, then spends up to a few seconds sending the remaining
+    /// batches.
     async fn run(mut self, stop: CancellationToken) {
         let mut next = None;
         loop {
@@ -140,6 +143,7 @@ impl LinkTask {
                     () = stop.cancelled() => return,
                 },
             };
+
             let mut least = Duration::ZERO;
             match connected {
                 Ok(link) => match self.hold(link, &stop).await {
@@ -152,6 +156,7 @@ impl LinkTask {
                 },
                 Err(error) => self.report(&error),
             }
+
             if self.reload_keys() {
                 continue;
             }
@@ -164,7 +169,7 @@ impl LinkTask {
         }
     }
 
-    /// Runs a session, and notes whether its route has stalled.
+    /// Runs a session to completion, and penalises its route if it stalled.
     async fn hold(&mut self, link: Link, stop: &CancellationToken) -> Ended {
         let route = link.route.clone();
         let peer = link.carrier.peer().map_or(route.address().to_owned(), |it| it.to_string());
@@ -173,9 +178,10 @@ impl LinkTask {
         self.routes.handle_connected(clock::boot_ms());
         let ended = self.drive(link, stop).await;
         self.reconnects.handle_disconnected(clock::boot_ms());
+
         let stall = match &ended {
             Ended::Moved(_, stall) => *stall,
-            // A gateway that sends the agent away is avoided like one that does not answer.
+            // Treat a gateway that closes the session like an unresponsive gateway.
             Ended::BySession(
                 Disconnect::NoWelcome | Disconnect::NoHeartbeatReply | Disconnect::Ended { .. },
             ) => Some(Stall::Silent),
@@ -190,13 +196,15 @@ impl LinkTask {
         ended
     }
 
-    /// Logs why a session ended. Returns a wait if somebody has to act first.
+    /// Logs why a session ended, and returns the minimum reconnect delay, which is non-zero if an
+    /// operator must intervene.
     async fn after(&mut self, ended: &Ended) -> Duration {
         let Ended::BySession(Disconnect::Rejected { code, message }) = ended else {
             warn!(reason = %ended, "session ended");
             self.status.link().error = Some(ended.to_string());
             return Duration::ZERO;
         };
+
         let why = with_remedy(*code, message);
         error!(code = code.as_str_name(), why, "the control plane refuses this agent");
         if *code == RefusalCode::Revoked {
@@ -205,6 +213,7 @@ impl LinkTask {
                 error!(%error, "cannot delete the assignments of this revoked agent");
             }
         }
+
         let mut link = self.status.link();
         (link.error, link.is_rejected) = (Some(why), true);
         limits::REJECTED_WAIT

@@ -1,5 +1,6 @@
-//! TLS of the link, with raw public keys on both sides (RFC 7250). It needs no certificates and no
-//! clock. The server must present one of the pinned keys, and the agent presents its own.
+//! TLS for the link, using raw public keys (RFC 7250), which need neither certificates nor a clock.
+//!
+//! The server must present a pinned key, and the agent authenticates with its own key.
 
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
@@ -15,10 +16,10 @@ use rustls_pki_types::{
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The name in the handshake. It has no meaning with raw keys, but TLS needs one.
+/// Placeholder server name. TLS requires a name, but it is ignored with raw public keys.
 pub(super) const SERVER_NAME: &str = "hyperverge.invalid";
 
-/// Why TLS cannot be set up. This is a bug, not bad input.
+/// An error building the TLS configuration. This indicates a bug rather than bad input.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsSetupError {
     #[error("the agent's key is not usable for TLS")]
@@ -29,18 +30,19 @@ pub enum TlsSetupError {
     Quic,
 }
 
-/// Notes whether the server presented a key that is not pinned.
+/// A flag that is set if the server presents a key that isn't pinned.
 #[derive(Debug, Clone, Default)]
 pub struct PinWatch(Arc<AtomicBool>);
 
 impl PinWatch {
-    /// Whether that happened since this was made.
+    /// Returns `true` if the server has presented an unpinned key.
     pub fn saw_wrong_key(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
 
-/// A configuration that presents `key` and accepts `pins`.
+/// Builds a client configuration that authenticates with `key` and only accepts the server keys in
+/// `pins`.
 pub fn client_config(
     key: &SigningKey,
     pins: &[VerifyingKey],
@@ -66,7 +68,7 @@ pub fn client_config(
     Ok(config)
 }
 
-/// Converts `key` to the form for TLS.
+/// Converts `key` into a rustls raw public key identity.
 fn certified(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
     let der = key.to_pkcs8_der().map_err(|_| TlsSetupError::Key)?;
     let signer =

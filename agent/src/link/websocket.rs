@@ -1,7 +1,9 @@
-//! The link over a WebSocket at the control plane's `public_url`, for networks without UDP.
+//! The WebSocket transport, which connects to the control plane's `public_url` on networks that
+//! block UDP.
 //!
-//! The link's own TLS runs inside the WebSocket, and proves both sides. So the outer certificate is
-//! not verified, and a proxy that ends TLS can neither read nor change anything.
+//! The link's own mutually authenticated TLS runs inside the WebSocket. The outer certificate
+//! therefore doesn't need to be verified, and a TLS-terminating proxy can neither read nor modify
+//! the traffic.
 
 use super::connect::{Carrier, ConnectError, Connector, race};
 use super::quic::resolve;
@@ -47,6 +49,7 @@ async fn open(
     if url.scheme() == "https" {
         stream = encrypt(&url, stream, false).await.map_err(|error| failed(text, error))?;
     }
+
     let upgraded = websocket::connect(&url.as_str().replacen("http", "ws", 1), stream).await;
     let (stream, pump) = upgraded.map_err(|error| match &error {
         UpgradeError::Status(status) if status.as_u16() == 426 => {
@@ -54,6 +57,7 @@ async fn open(
         }
         _ => failed(text, error),
     })?;
+
     let watch = PinWatch::default();
     let config = tls::client_config(&connector.key, &connector.pins, watch.clone())?;
     let name = ServerName::try_from(SERVER_NAME).map_err(|error| failed(text, error))?;
@@ -79,16 +83,17 @@ async fn dial(
     Ok(Box::new(stream))
 }
 
-/// A tunnel to `target`. The proxy looks up the name.
+/// Opens a tunnel to `target` through `proxy`, which resolves the hostname.
 async fn through(proxy: &Proxy, target: &str) -> Result<Box<dyn Stream>, ConnectError> {
     let address = format!("{}:{}", proxy.url.host_str().unwrap_or_default(), proxy.port);
     let refused = |what: String| ConnectError::Proxy(format!("{address} {what}"));
     let unreachable = |error| refused(format!("cannot be reached: {error}"));
     let mut stream = dial(&address, unreachable).await?;
     if proxy.scheme == ProxyScheme::Https {
-        // This certificate is verified, because it protects the proxy's password.
+        // Verify the proxy's certificate, because this connection carries the proxy password.
         stream = encrypt(&proxy.url, stream, true).await.map_err(unreachable)?;
     }
+
     match proxy::connect(&mut stream, proxy, target).await {
         Ok(200..=299) => Ok(stream),
         Ok(407) => Err(refused("wants another user or password (407)".to_owned())),

@@ -1,5 +1,5 @@
-//! The two tasks of a connection. One reads frames and notes their arrival. The other writes them
-//! from a short queue.
+//! A connection's I/O tasks: one reads and timestamps frames, and the other writes frames from a
+//! short queue.
 
 use super::connect::{Carrier, Link};
 use super::frames::{self, LinkIoError};
@@ -11,10 +11,10 @@ use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
 
-/// A frame, and when it arrived on the boot clock, µs.
+/// A frame and its arrival time, in microseconds on the boot clock.
 pub(super) type Received = (Result<ControlFrame, LinkIoError>, i64);
 
-/// An open connection.
+/// An open connection to the control plane.
 pub(super) struct Wires {
     pub(super) route: Route,
     pub(super) carrier: Carrier,
@@ -60,7 +60,8 @@ impl Wires {
         self.queue(frames::encode_batch(envelope)?, true)
     }
 
-    /// If the queue is full, the connection has been stuck for several heartbeats.
+    /// Queues a frame. A full queue is an error, because it means that the connection has been
+    /// stuck for several heartbeats.
     fn queue(&mut self, frame: Bytes, is_batch: bool) -> Result<(), LinkIoError> {
         self.progress.handle_packets(self.carrier.packets());
         self.progress.handle_sent(is_batch, clock::boot_ms());
@@ -73,7 +74,8 @@ impl Wires {
         self.progress.stall(clock::boot_ms())
     }
 
-    /// Ends the stream. Closing discards unsent data, so this first waits for the peer's end.
+    /// Closes the connection gracefully. Waits for the peer to end its stream first, because
+    /// closing the transport discards unsent data.
     pub(super) async fn close(self) {
         let Self { carrier, mut received, outgoing, _tasks, .. } = self;
         drop(outgoing);

@@ -1,15 +1,15 @@
-//! Measures when data arrives, with the time stamps of the kernel.
+//! Measures when data arrives, using kernel receive timestamps.
 //!
-//! A busy agent reads data late, and the target must not be blamed for that. So the kernel adds a
-//! time stamp to each packet (`SO_TIMESTAMPING`, see Documentation/networking/timestamping.rst of
-//! the kernel).
+//! A busy agent may read data late, and that delay must not be attributed to the target. The kernel
+//! therefore timestamps each packet (`SO_TIMESTAMPING`, see
+//! `Documentation/networking/timestamping.rst` in the kernel source).
 //!
-//! Time stamps come from the wall clock, which may be set at any time. So both clocks are read when
-//! a socket is opened, and again with each time stamp. If a time stamp does not fit, or if there is
-//! none, the time of reading counts.
+//! The timestamps use the wall clock, which can be stepped at any time. To detect this, the wall
+//! and monotonic clocks are read when the socket is opened and again for each timestamp. If a
+//! timestamp is missing or implausible, the time of the read is used instead.
 //!
-//! The kernel may merge two unread packets, and then the stamp is that of the later one. This moves
-//! some time from a transfer to the phase before it, but never more than the delay of reading.
+//! The kernel may coalesce unread packets and keep only the later timestamp. This shifts some
+//! transfer time into the preceding phase, but never by more than the read delay.
 
 use crate::clock;
 use nix::sys::socket::sockopt::Timestamping;
@@ -23,15 +23,15 @@ use std::os::fd::{AsFd, AsRawFd};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-/// If two readings of both clocks differ by more than this, the wall clock was set in between. Slow
-/// corrections of the time affect both clocks.
+/// If the wall and monotonic clocks diverge by more than this, the wall clock was stepped. Gradual
+/// adjustments affect both clocks equally.
 const STEP: Duration = Duration::from_millis(1);
 
-/// Asks the kernel for time stamps on `socket`. Call it before the socket is connected. The kernel
-/// may refuse.
+/// Enables receive timestamps on `socket`, if the kernel allows it. Call this before connecting.
 pub fn ask_for_stamps(socket: &impl AsFd) {
-    /// The first user on the host switches time stamps on, and the last one switches them off. Each
-    /// switch patches the kernel's code. This socket stays open to avoid that for every check.
+    /// A socket that stays open to keep timestamping enabled. The kernel patches its own code when
+    /// the first user enables timestamps and the last disables them, which would otherwise happen
+    /// on every check.
     static KEEPER: OnceLock<Option<UdpSocket>> = OnceLock::new();
     KEEPER.get_or_init(|| {
         let keeper = UdpSocket::bind(("127.0.0.1", 0)).ok()?;
@@ -44,7 +44,7 @@ fn wanted() -> TimestampingFlag {
     TimestampingFlag::SOF_TIMESTAMPING_RX_SOFTWARE | TimestampingFlag::SOF_TIMESTAMPING_SOFTWARE
 }
 
-/// The time of both clocks at one moment.
+/// Simultaneous readings of the monotonic and wall clocks.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reading {
     monotonic: Instant,
@@ -60,14 +60,14 @@ impl Reading {
         Self { monotonic, wall }
     }
 
-    /// Whether the wall clock was set since `earlier`.
+    /// Returns `true` if the wall clock was stepped since `earlier`.
     pub(super) fn was_set_since(&self, earlier: &Self) -> bool {
         let elapsed = self.monotonic.saturating_duration_since(earlier.monotonic);
         let by_wall = self.wall.checked_sub(earlier.wall);
         by_wall.is_none_or(|by_wall| by_wall.abs_diff(elapsed) > STEP)
     }
 
-    /// Converts `stamp` (since the Unix epoch) to the monotonic clock.
+    /// Converts a wall clock timestamp (since the Unix epoch) to the monotonic clock.
     pub(super) fn carry_over(&self, stamp: Duration) -> Option<Instant> {
         match self.wall.checked_sub(stamp) {
             Some(before) => self.monotonic.checked_sub(before),
@@ -75,8 +75,8 @@ impl Reading {
         }
     }
 
-    /// When data with `stamp` arrived. `None` unless that is between `earlier` and this reading,
-    /// and the wall clock was not set in between.
+    /// Converts a packet timestamp to an `Instant`. Returns `None` if it is not between `earlier`
+    /// and this reading, or if the wall clock was stepped in between.
     fn place(&self, stamp: Duration, earlier: &Self) -> Option<Instant> {
         let at =
             self.carry_over(stamp).filter(|at| (earlier.monotonic..=self.monotonic).contains(at));
@@ -90,25 +90,26 @@ pub struct Arrival {
     pub bytes: usize,
     /// The sender, if the socket is not connected.
     pub from: Option<SocketAddr>,
-    /// When the data arrived, or else when it was read.
+    /// When the data arrived. Falls back to `read_at` if there is no usable timestamp.
     pub at: Instant,
     /// When the data was read.
     pub read: Instant,
 }
 
-/// Room for one time stamp, aligned like its header.
+/// A suitably aligned buffer for one timestamp control message.
 #[derive(Debug)]
 #[repr(align(8))]
 struct Control([u8; cmsg_space::<Timestamps>()]);
 
-/// Reads from one socket, with the kernel's time stamps.
+/// Reads from a socket and reports kernel receive timestamps.
 #[derive(Debug)]
 pub struct Arrivals {
     opened: Reading,
 }
 
 impl Arrivals {
-    /// For a new socket for which [`ask_for_stamps`] was called. Earlier time stamps are ignored.
+    /// Creates a reader for a new socket on which [`enable_timestamps`] was called. Timestamps from
+    /// before this call are ignored.
     pub fn new() -> Self {
         Self { opened: Reading::now() }
     }

@@ -1,12 +1,12 @@
-//! Limits the memory for the bodies of all running checks together.
+//! Limits the total memory used by the response bodies of running checks.
 //!
-//! The monitor's `body_limit` limits one body, and only some checks keep the whole body. But a
-//! thousand large bodies at once could still use up the memory of the agent, which would end all
-//! checks. So they share a budget. A check that finds it used up fails as the agent's own fault,
-//! which says nothing about the target.
+//! A monitor's `body_limit` caps a single body, and only some checks buffer the whole body. Even
+//! so, a thousand large bodies could exhaust the agent's memory and take down every check, so
+//! bodies share a budget. If the budget runs out, the check is reported as an agent fault rather
+//! than a target failure.
 //!
-//! A check takes memory from the budget as data arrives. It reserves nothing, because most bodies
-//! are a hundredth of `body_limit`.
+//! Memory is claimed as data arrives rather than up front, because most bodies are around 1% of
+//! `body_limit`.
 
 use super::failure::Failure;
 use super::limits;
@@ -14,7 +14,7 @@ use hyperverge_protocol::limits::SAMPLE_BYTES;
 use hyperverge_protocol::outcome::Reason;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// See the documentation of this module.
+/// A memory budget shared by the response bodies of all running checks.
 #[derive(Debug)]
 pub struct BodyBudget {
     bytes: usize,
@@ -22,17 +22,17 @@ pub struct BodyBudget {
 }
 
 impl BodyBudget {
-    /// A budget of `bytes` for all checks together.
+    /// Creates a budget of `capacity` bytes.
     pub fn new(bytes: usize) -> Self {
         Self { bytes, taken: AtomicUsize::new(0) }
     }
 
-    /// The share of one check. It begins empty.
+    /// Creates an empty reservation for one check.
     pub(super) fn share(&self) -> Share<'_> {
         Share { budget: self, held: 0 }
     }
 
-    /// Takes `more` bytes, or nothing if less is left.
+    /// Claims `additional` bytes. Returns `false` and claims nothing if they aren't available.
     fn take(&self, more: usize) -> bool {
         let grown = |taken: usize| taken.checked_add(more).filter(|sum| *sum <= self.bytes);
         // Relaxed is enough for a counter that guards no other memory.
@@ -40,7 +40,7 @@ impl BodyBudget {
     }
 }
 
-/// What one check uses of the budget, until it is dropped.
+/// One check's portion of the budget, which is released on drop.
 #[derive(Debug)]
 pub(super) struct Share<'a> {
     budget: &'a BodyBudget,
@@ -48,8 +48,8 @@ pub(super) struct Share<'a> {
 }
 
 impl Share<'_> {
-    /// Makes sure that `bytes` in total are taken from the budget, in steps of
-    /// [`limits::BODIES_STEP`]. A sample is free.
+    /// Grows the reservation to at least `bytes`, in multiples of [`limits::BODIES_STEP`]. Bodies
+    /// no larger than a sample are not counted.
     pub(super) fn cover(&mut self, bytes: usize) -> Result<(), Failure> {
         if bytes <= self.held || bytes <= SAMPLE_BYTES {
             return Ok(());
@@ -83,8 +83,8 @@ mod tests {
     const BYTES: usize = 10 * limits::BODIES_STEP;
 
     proptest! {
-        /// Whatever checks do, what they hold is within the budget, is refused only
-        /// where it would not be, and comes back.
+        /// Reservations never exceed the budget, only fail when it is exhausted, and are released
+        /// on drop.
         #[test]
         fn shares_keep_to_the_budget(
             moves in proptest::collection::vec((0usize..8, 0usize..BYTES + 9, any::<bool>()), 0..64),

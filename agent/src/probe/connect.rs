@@ -1,6 +1,6 @@
-//! Connects to one of several addresses.
+//! Opens a TCP connection to one of a target's addresses.
 //!
-//! `race.rs` decides which of them wins, and `order.rs` in which order they are tried.
+//! `order.rs` determines the order of the attempts, and `race.rs` runs them.
 
 use super::arrival::ask_for_stamps;
 use super::deadline::{Deadline, Phase};
@@ -19,7 +19,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 use tokio::net::{TcpSocket, TcpStream};
 
-/// The first port that the kernel may choose for a socket.
+/// The lowest port that the kernel may pick as an ephemeral port.
 const UNPRIVILEGED_PORTS: u16 = 1_024;
 
 /// An established connection.
@@ -27,13 +27,13 @@ const UNPRIVILEGED_PORTS: u16 = 1_024;
 pub struct Connected {
     pub wire: Wire,
     pub address: SocketAddr,
-    /// The time that earlier addresses had, and SYN to SYN-ACK of this one.
+    /// Time spent on earlier addresses, plus the SYN to SYN-ACK time of this connection.
     pub took: Duration,
-    /// The addresses that failed before this one answered.
+    /// The addresses that failed before this connection succeeded.
     pub failed: Vec<FailedAddress>,
 }
 
-/// A failed connection attempt, with the last address.
+/// A connection failure, and the last address that was tried.
 #[derive(Debug)]
 pub struct ConnectFailure {
     pub failure: Failure,
@@ -47,7 +47,7 @@ impl ConnectFailure {
     }
 }
 
-/// Checks every address against the policy, then connects to the first that answers.
+/// Checks every address against the egress policy, then connects to the first that responds.
 pub async fn connect(
     egress: &EgressPolicy,
     addresses: &[IpAddr],
@@ -58,6 +58,7 @@ pub async fn connect(
         let failure = Failure::policy(Reason::PolicyAddress, &rule);
         return Err(ConnectFailure { failure, address: None });
     }
+
     let began = clock::monotonic();
     if let [only] = addresses {
         let address = SocketAddr::new(*only, port);
@@ -68,6 +69,7 @@ pub async fn connect(
             }
         };
     }
+
     let order = in_order(addresses).take(CONNECT_ADDRESSES);
     let order = order.map(|address| SocketAddr::new(address, port));
     let dial = async |address| attempt(address).await.map_err(Lost::Next);
@@ -78,7 +80,7 @@ pub async fn connect(
     }
 }
 
-/// Connects to one address that the policy allows.
+/// Connects to a single address that has already passed the egress policy.
 pub(super) async fn connect_judged(
     address: SocketAddr,
     deadline: &mut Deadline<'_>,
@@ -88,7 +90,7 @@ pub(super) async fn connect_judged(
     Ok(Connected { wire: Wire::new(stream), address, took, failed: Vec::new() })
 }
 
-/// A connection whose peer has not been checked yet.
+/// A connection whose peer address has not been checked against the egress policy yet.
 struct Dialled {
     stream: TcpStream,
     /// The address that was dialled.
@@ -106,6 +108,7 @@ async fn attempt(address: SocketAddr) -> Result<Dialled, Failure> {
     };
     let socket = socket.map_err(ours)?;
     ask_for_stamps(&socket);
+
     let began = clock::monotonic();
     let dialled = socket.connect(address).await;
     let noticed = clock::monotonic().saturating_duration_since(began);
@@ -117,12 +120,12 @@ async fn attempt(address: SocketAddr) -> Result<Dialled, Failure> {
     Ok(Dialled { stream, address, began, took })
 }
 
-/// Whether `stream` is connected to itself. If the target is this host, the kernel may choose the
-/// dialled port as the local one. Then the socket receives its own SYN, and is connected
-/// (simultaneous open, RFC 9293, section 3.5). That means that nobody listens on the port.
+/// Returns `true` if `stream` is connected to itself, which means that nothing is listening on the
+/// port.
 ///
-/// The kernel only chooses ports above the privileged ones. So checks of the usual ports skip the
-/// test.
+/// When the target is this host, the kernel may pick the target port as the source port. The socket
+/// then receives its own SYN and connects (simultaneous open, RFC 9293, section 3.5). Privileged
+/// ports are never picked, so the test is skipped for them.
 fn reached_itself(stream: &TcpStream, dialled: SocketAddr) -> bool {
     dialled.port() >= UNPRIVILEGED_PORTS
         && stream.local_addr().is_ok_and(|local| {
@@ -132,8 +135,10 @@ fn reached_itself(stream: &TcpStream, dialled: SocketAddr) -> bool {
 }
 
 impl Dialled {
-    /// Checks that the connection reached the dialled address. Only `0.0.0.0` and `::` lead to
-    /// another one. `began` is when the first of all addresses was dialled.
+    /// Checks the actual peer against the egress policy. It only differs from the dialled address
+    /// for `0.0.0.0` and `::`.
+    ///
+    /// `start` is when the first of the target's addresses was dialled.
     fn judge_peer(
         self,
         egress: &EgressPolicy,
@@ -162,12 +167,13 @@ impl Dialled {
 
 pub(super) fn judge_error(address: SocketAddr, error: &io::Error) -> Failure {
     let errno = Errno::from_io_error(error);
-    // A router's "administratively prohibited" over IPv6 gives the same error as a rule of this
-    // host. But then this host has no route either.
+    // On IPv6, a router's "administratively prohibited" causes the same errno as a local rule. They
+    // can be told apart because a local rule also fails the route lookup.
     let prohibited = errno == Some(Errno::ACCESS) && has_route(address);
     if !prohibited && let Some(failure) = Failure::of_this_host(error) {
         return failure;
     }
+
     let (reason, what) = match errno {
         _ if prohibited => (Reason::ConnectUnreachable, "may not be reached, says a router"),
         Some(Errno::CONNREFUSED) => (Reason::ConnectRefused, "refused the connection"),
@@ -185,16 +191,20 @@ pub(super) fn judge_error(address: SocketAddr, error: &io::Error) -> Failure {
     Failure::target(reason, format!("{address} {what}"))
 }
 
-/// Whether this host has a route to `address`. Connecting a datagram socket sends nothing and only
-/// asks the routing table. So this tells a missing route here from one that a router reported.
+/// Returns `true` if this host has a route to `address`, which distinguishes a local routing
+/// problem from an error reported by a router.
+///
+/// Connecting a UDP socket only consults the routing table, and sends no packets.
 pub(super) fn has_route(address: SocketAddr) -> bool {
     let local: SocketAddr =
         if address.is_ipv6() { ([0u16; 8], 0).into() } else { ([0u8; 4], 0).into() };
     UdpSocket::bind(local).and_then(|socket| socket.connect(address)).is_ok()
 }
 
-/// Chooses the failure that decides. One of this host counts more than one of the target, because
-/// that address was never tried. A family that this host lacks counts least.
+/// Picks the failure to report.
+///
+/// A local error outranks a target failure, because it means that an address was never tried. An
+/// unsupported address family ranks lowest.
 pub(super) fn weigh(before: Option<ConnectFailure>, now: ConnectFailure) -> ConnectFailure {
     let weight = |failed: &ConnectFailure| match (failed.failure.outcome, failed.failure.reason) {
         (_, Reason::UnsupportedFamily) => 0,
@@ -219,11 +229,12 @@ mod tests {
         let own = socket.local_addr().expect("bound");
         let stream = socket.connect(own).await.expect("a simultaneous open");
         assert!(reached_itself(&stream, own));
-        // Dialled by what stands for every address of this host.
+        // A self-connection is also detected when dialling the unspecified address.
         assert!(reached_itself(&stream, ([0, 0, 0, 0], own.port()).into()));
+
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let open = listener.local_addr().expect("bound");
-        // The same port on both sides, and yet another socket.
+        // Equal ports on different IP addresses are not a self-connection.
         let elsewhere = TcpSocket::new_v4().expect("a socket");
         elsewhere.bind(([127, 0, 0, 2], open.port()).into()).expect("a port free there");
         let stream = elsewhere.connect(open).await.expect("connected");
@@ -235,12 +246,12 @@ mod tests {
     #[test]
     fn a_routers_prohibition_is_told_from_this_hosts_own() {
         let routed: SocketAddr = ([127, 0, 0, 1], 80).into();
-        // No socket is connected to all hosts unless it asks to be.
+        // Connecting to the broadcast address is denied locally unless `SO_BROADCAST` is set.
         let refused: SocketAddr = ([255, 255, 255, 255], 80).into();
         for (address, errno, outcome, reason) in [
             (routed, Errno::ACCESS, Outcome::Fail, Reason::ConnectUnreachable),
             (refused, Errno::ACCESS, Outcome::Unsupported, Reason::UnsupportedPermission),
-            // A router cannot cause this one.
+            // `EPERM` always has a local cause.
             (routed, Errno::PERM, Outcome::Unsupported, Reason::UnsupportedPermission),
         ] {
             let failure = judge_error(address, &errno.into());

@@ -1,8 +1,8 @@
-//! A conversation in turns over one connection. It has size and time limits, and may start TLS on
-//! the way.
+//! A request-response exchange over one connection, with size and time limits and optional
+//! STARTTLS.
 //!
-//! The time until the target's first byte is `processing`. The remaining time that the target takes
-//! is `transfer`, and a handshake is `tls`.
+//! Time until the target's first byte counts as `processing`, further waiting as `transfer`, and
+//! the handshake as `tls`.
 
 use super::deadline::{Deadline, Phase};
 use super::dial::{add, secure, since};
@@ -19,18 +19,18 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::client::TlsStream;
 
-/// A conversation with the target. `shown` is its name in messages.
+/// A connection to a target that buffers received data and records phase timings.
 #[derive(Debug)]
 pub struct Conversation<'a> {
     stream: Stream,
     shown: &'a str,
-    /// Everything that the target has sent.
+    /// All data received from the target.
     heard: Vec<u8>,
-    /// Where the data since the last message to the target begins in `heard`.
+    /// Offset in `received` of the response to the last message sent.
     turn: usize,
     processing: Option<Duration>,
     transfer: Option<Duration>,
-    /// The server asked for a client certificate, and has not accepted it yet.
+    /// Whether the server requested a client certificate and has not yet been seen to accept it.
     unsettled: bool,
 }
 
@@ -38,9 +38,9 @@ pub struct Conversation<'a> {
 enum Stream {
     Plain(Wire),
     Tls(Box<TlsStream<Wire>>),
-    /// Through a proxy.
+    /// A tunnel through a proxy.
     Tunnel(Box<super::http::Stream>),
-    /// Lost in a failed handshake.
+    /// The stream was consumed by a failed TLS handshake.
     Gone,
 }
 
@@ -67,36 +67,36 @@ impl<'a> Conversation<'a> {
         }
     }
 
-    /// The target's name in messages.
+    /// Returns the target's name for use in messages.
     pub fn shown(&self) -> &'a str {
         self.shown
     }
 
-    /// The data since the last message to the target.
+    /// Returns the data received since the last call to `send`.
     pub fn answer(&self) -> &[u8] {
         &self.heard[self.turn..]
     }
 
-    /// Everything that the target has sent.
+    /// Returns all data received from the target.
     pub fn heard(&self) -> &[u8] {
         &self.heard
     }
 
-    /// The beginning of the last answer.
+    /// Returns the start of the latest response.
     pub fn sample(&self) -> Vec<u8> {
         let answer = self.answer();
         answer[..answer.len().min(SAMPLE_BYTES)].to_vec()
     }
 
-    /// Sends `bytes`. The answer begins after everything received so far.
+    /// Sends `bytes`. Data received after this point is treated as the response.
     pub async fn say(&mut self, bytes: &[u8], deadline: &mut Deadline<'_>) -> Result<(), Failure> {
         self.turn = self.heard.len();
         let said = deadline.within(self.phase(), self.stream.write(bytes)).await;
         said?.map_err(|error| self.broken(Some(&error)))
     }
 
-    /// Waits for more data. A closed connection is a failure; use
-    /// [`hear_or_end`](Self::hear_or_end) to accept it.
+    /// Waits for more data, and fails if the connection is closed. Use
+    /// [`recv_or_eof`](Self::recv_or_eof) to allow a clean close.
     pub async fn hear(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
         match self.hear_or_end(deadline).await? {
             true => Ok(()),
@@ -104,12 +104,12 @@ impl<'a> Conversation<'a> {
         }
     }
 
-    /// The failure for a connection that was closed too early.
+    /// Returns the failure for a connection that the target closed prematurely.
     pub fn ended(&self) -> Failure {
         self.broken(None)
     }
 
-    /// Waits for more data (`true`), or until the peer has closed the connection properly.
+    /// Waits for more data. Returns `false` if the peer closed the connection cleanly.
     pub async fn hear_or_end(&mut self, deadline: &mut Deadline<'_>) -> Result<bool, Failure> {
         let room = limits::CONVERSATION_BYTES.saturating_sub(self.heard.len());
         if room == 0 {
@@ -120,21 +120,24 @@ impl<'a> Conversation<'a> {
             );
             return Err(Failure::target(Reason::Response, message));
         }
+
         let (began, waited) = (clock::monotonic(), self.stream.waited());
         let phase = self.phase();
         let read = deadline.within(phase, self.stream.read(&mut self.heard, room)).await;
-        // If it is known, only the target's time counts, without the delay until the data was read.
+        // Where possible, count only the time until the data arrived, excluding the agent's delay
+        // in reading it.
         let took = match &read {
             Ok(Ok(_)) => self.stream.waited().saturating_sub(waited),
             _ => since(began),
         };
         self.spent(phase, took);
+
         let count = read?.map_err(|error| self.broken(Some(&error)))?;
         self.unsettled &= count == 0;
         Ok(count > 0)
     }
 
-    /// Makes a TLS handshake. Unencrypted data before it is ignored.
+    /// Upgrades the connection to TLS. Plaintext received earlier is not part of the next response.
     pub async fn begin_tls(
         &mut self,
         handshake: &Handshake,
@@ -146,6 +149,7 @@ impl<'a> Conversation<'a> {
             let message = format!("{} speaks TLS already", self.shown);
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         };
+
         let secured = secure(handshake, self.shown, wire, deadline, seen).await?;
         self.unsettled = secured.asked;
         if handshake.offers_protocols() && secured.stream.get_ref().1.alpn_protocol().is_none() {
@@ -157,7 +161,8 @@ impl<'a> Conversation<'a> {
         Ok(())
     }
 
-    /// Sends `words`, if there are any, and returns the answer. Neither counts for the check.
+    /// Sends `bytes`, if not empty, and returns the response. This is excluded from the check's
+    /// measurements.
     pub async fn part(&mut self, words: &[u8]) -> io::Result<Vec<u8>> {
         if !words.is_empty() {
             self.stream.write(words).await?;
@@ -168,8 +173,8 @@ impl<'a> Conversation<'a> {
         Ok(heard)
     }
 
-    /// Judges an error of [`part`](Self::part). It only matters if the server refused the client
-    /// certificate.
+    /// Checks the result of [`exchange_untimed`](Self::exchange_untimed). Errors are ignored unless
+    /// the server rejected the client certificate.
     pub fn parted(&mut self, how: io::Result<()>) -> Result<(), Failure> {
         match how {
             Err(error) if self.unsettled => {
@@ -180,14 +185,17 @@ impl<'a> Conversation<'a> {
         }
     }
 
-    /// Ends the conversation. In TLS 1.3, a server judges the client certificate after the
-    /// handshake. If it has sent nothing since, this closes the connection and waits for its
-    /// answer.
+    /// Ends the conversation.
+    ///
+    /// In TLS 1.3, the server verifies the client certificate after the handshake. If the server
+    /// has sent nothing since, this shuts down the connection and waits to see whether the
+    /// certificate is rejected.
     pub async fn end(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
         let Stream::Tls(stream) = &mut self.stream else { return Ok(()) };
         if !self.unsettled {
             return Ok(());
         }
+
         let farewell = async {
             stream.shutdown().await?;
             let mut rest = [0; 256];
@@ -201,8 +209,7 @@ impl<'a> Conversation<'a> {
             Ok(())
         };
         let patience = limits::FAREWELL_PATIENCE.min(deadline.remaining(clock::monotonic()));
-        // A timeout, or a connection that just ends, does not mean that the certificate was
-        // refused.
+        // A timeout or a plain disconnect doesn't imply that the certificate was rejected.
         match tokio::time::timeout(patience, farewell).await {
             Ok(Err(error)) => judge_read(self.shown, &error).map_or(Ok(()), Err),
             _ => Ok(()),
@@ -228,7 +235,7 @@ impl<'a> Conversation<'a> {
         add(phase, took);
     }
 
-    /// The failure for a connection that ended too early.
+    /// Builds the failure for a connection that was closed or reset prematurely.
     fn broken(&self, error: Option<&io::Error>) -> Failure {
         if let Some(failure) = error.and_then(Failure::of_this_host) {
             return failure;
@@ -236,6 +243,7 @@ impl<'a> Conversation<'a> {
         if let Some(failure) = error.and_then(|error| judge_read(self.shown, error)) {
             return failure;
         }
+
         let reset = error.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionReset);
         let how = if reset { "reset" } else { "closed" };
         let (reason, when) = if self.heard.is_empty() {
@@ -248,7 +256,7 @@ impl<'a> Conversation<'a> {
 }
 
 impl Stream {
-    /// How long the target has been waited for so far.
+    /// Returns the total time spent waiting for the target.
     fn waited(&self) -> Duration {
         match self {
             Self::Plain(wire) => wire.waited(),
@@ -273,8 +281,9 @@ impl Stream {
         }
     }
 
-    /// Appends at most `room` bytes to `heard`. Cancelling it loses no data. A TLS stream that ends
-    /// without a closing message was cut off, which is an error.
+    /// Appends up to `limit` bytes to `buf`. This is cancel safe.
+    ///
+    /// A TLS stream that ends without `close_notify` is treated as truncated, and returns an error.
     async fn read(&mut self, heard: &mut Vec<u8>, room: usize) -> io::Result<usize> {
         heard.reserve(room.min(limits::READ_BYTES));
         let mut heard = heard.limit(room);

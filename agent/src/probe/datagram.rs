@@ -1,7 +1,6 @@
-//! A datagram socket of a check, with the arrival time of each datagram.
+//! A datagram socket that reports arrival times, for UDP and ping checks.
 //!
-//! It serves kinds that use UDP or a ping socket. If the agent is busy, replies are read late, but
-//! their time is still right; see [`super::arrival`].
+//! Timings stay accurate even if a busy agent reads replies late. See [`super::arrival`].
 
 use super::arrival::{Arrival, Arrivals, ask_for_stamps};
 use super::connect::judge_error;
@@ -20,16 +19,16 @@ pub struct DatagramSocket {
 }
 
 impl DatagramSocket {
-    /// Uses an existing socket (UDP, or a ping socket made with `socket2`) that has sent nothing
-    /// yet. Must be called within the runtime.
+    /// Wraps a UDP or ping socket that hasn't sent anything yet. Must be called from within a Tokio
+    /// runtime.
     pub fn new(socket: StdSocket) -> io::Result<Self> {
         ask_for_stamps(&socket);
         socket.set_nonblocking(true)?;
         Ok(Self { socket: UdpSocket::from_std(socket)?, arrivals: Arrivals::new() })
     }
 
-    /// Opens a UDP socket for `server` only. The kernel drops datagrams from others, and reports if
-    /// nobody listens there. The local port is random.
+    /// Opens a UDP socket on a random port and connects it to `server`. The kernel then drops
+    /// datagrams from other peers, and reports an error if the server's port is closed.
     pub async fn connected(server: SocketAddr) -> Result<Self, Failure> {
         let any: IpAddr = match server {
             SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
@@ -46,21 +45,22 @@ impl DatagramSocket {
         Ok(socket)
     }
 
-    /// The socket, to connect, to send and to set options. Do not receive with it.
+    /// Returns the underlying socket, for connecting, sending and setting options. Don't use it to
+    /// receive.
     pub fn socket(&self) -> &UdpSocket {
         &self.socket
     }
 
-    /// Waits for a datagram, and cuts it to the size of `buffer`. Cancelling it loses no data.
+    /// Receives a datagram, truncating it to fit `buffer`. This is cancel safe.
     pub async fn receive(&mut self, buffer: &mut [u8]) -> io::Result<Arrival> {
         let (socket, arrivals) = (&self.socket, &self.arrivals);
-        // ICMP errors about sent datagrams do not wake a task that waits only for readable data.
+        // Also wait for errors, because an ICMP error doesn't make the socket readable.
         let wanted = Interest::READABLE | Interest::ERROR;
         socket.async_io(wanted, || arrivals.receive(socket, buffer)).await
     }
 }
 
-/// The failure for an error of a socket that is connected to `server`.
+/// Converts an error on a socket connected to `server` into a check failure.
 pub fn refusal(server: SocketAddr, error: &io::Error) -> Failure {
     if error.kind() == io::ErrorKind::ConnectionRefused {
         let message = format!("{server} says that nothing listens there");

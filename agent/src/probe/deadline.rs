@@ -1,4 +1,4 @@
-//! The deadline of a check. A timeout names the phase in which it happened.
+//! Enforces a check's timeout, and reports the phase in which it expired.
 
 use super::failure::Failure;
 use super::limits;
@@ -12,24 +12,31 @@ use std::task::Poll;
 use std::time::{Duration, Instant};
 use tokio::time::Sleep;
 
-/// Makes one check within its timeout:
-/// `timed!(self.timeout, |deadline, seen| self.check(&mut deadline, &mut seen).await)`. This is a
-/// macro, because a closure would have to name the lifetimes of everything that it borrows.
+/// Runs a check with a deadline and a fresh observation, for example
+/// `timed!(self.timeout, |deadline, observation| self.check(&mut deadline, &mut
+/// observation).await)`.
+///
+/// This is a macro because a closure would have to name the lifetime of everything that it borrows.
 macro_rules! timed {
-    ($timeout:expr, |$deadline:ident, $seen:ident| $check:expr) => {{
+    ($timeout:expr, |$deadline:ident, $observation:ident| $check:expr) => {{
         let (timeout, started) = ($timeout, $crate::clock::monotonic());
         let end = started + timeout.0;
         let timer = std::pin::pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut $deadline = $crate::probe::deadline::Deadline::new(end, timeout, timer);
-        let mut $seen = hyperverge_protocol::outcome::Observation::bare(
+        let mut $observation = hyperverge_protocol::outcome::Observation::bare(
             hyperverge_protocol::outcome::Outcome::Ok,
             None,
             "",
         );
-        let judged: Result<(), $crate::probe::failure::Failure> = $check;
-        let took = $crate::probe::dial::since(started).saturating_sub($deadline.postponed());
-        let judged = judged.map_err(|failure| failure.unless_stalled(took, timeout));
-        $crate::probe::Ended { seen: $seen, judged, received: Vec::new() }
+        let result: Result<(), $crate::probe::failure::Failure> = $check;
+        let elapsed =
+            $crate::probe::dial::elapsed_since(started).saturating_sub($deadline.extension());
+        let result = result.map_err(|failure| failure.ignore_if_stalled(elapsed, timeout));
+        $crate::probe::ProbeOutput {
+            observation: $observation,
+            result,
+            received_secrets: Vec::new(),
+        }
     }};
 }
 pub(in crate::probe) use timed;
@@ -56,35 +63,37 @@ impl Phase {
     }
 }
 
-/// The end of a check's time, with the only timer of the check.
+/// A check's deadline, backed by a single timer that all phases share.
 #[derive(Debug)]
 pub struct Deadline<'a> {
     at: Instant,
     timeout: Span,
     timer: Pin<&'a mut Sleep>,
-    /// At most [`EXTRA_TIME`].
+    /// How far the deadline has been extended, up to [`EXTRA_TIME`].
     postponed: Duration,
 }
 
 impl<'a> Deadline<'a> {
-    /// `timer` must end at `at`, which is `timeout` after the start of the check.
+    /// Creates a deadline. `timer` must fire at `expires_at`, which is `timeout` after the start of
+    /// the check.
     pub fn new(at: Instant, timeout: Span, timer: Pin<&'a mut Sleep>) -> Self {
         Self { at, timeout, timer, postponed: Duration::ZERO }
     }
 
-    /// By how much the end was moved.
+    /// Returns how far the deadline has been extended.
     pub fn postponed(&self) -> Duration {
         self.postponed
     }
 
-    /// Waits for `work` in time that does not count for the check, while there is some left.
+    /// Runs `work` without counting it against the timeout. Gives up once the maximum extension is
+    /// reached.
     pub async fn aside(&mut self, work: impl Future<Output = ()>) {
         let began = clock::monotonic();
         let _late = tokio::time::timeout(EXTRA_TIME.saturating_sub(self.postponed), work).await;
         self.postpone(super::dial::since(began));
     }
 
-    /// Moves the end, as far as that is possible, so that `least` is left.
+    /// Extends the deadline so that at least `min_remaining` is left, up to the maximum extension.
     pub fn reserve(&mut self, least: Duration) {
         self.postpone((clock::monotonic() + least).saturating_duration_since(self.at));
     }
@@ -95,18 +104,17 @@ impl<'a> Deadline<'a> {
         self.timer.as_mut().reset(self.at.into());
     }
 
-    /// When the check's time is over.
     pub fn end(&self) -> Instant {
         self.at
     }
 
-    /// The time that is left at `now`.
+    /// Returns the time from `now` until the deadline.
     pub fn remaining(&self, now: Instant) -> Duration {
         self.at.saturating_duration_since(now)
     }
 
-    /// Runs one phase. A result that is ready counts even if the time has just run out, because the
-    /// target was not late.
+    /// Runs one phase of a check, failing if the deadline passes first. A result that is already
+    /// available wins over the timeout, because the target wasn't late.
     pub async fn within<F: Future>(&mut self, phase: Phase, work: F) -> Result<F::Output, Failure> {
         let mut work = pin!(work);
         let timer = &mut self.timer;
@@ -117,9 +125,10 @@ impl<'a> Deadline<'a> {
         if let Some(output) = done.await {
             return Ok(output);
         }
-        // After a pause of this process, all timers and sockets are due at once. The runtime
-        // reports the sockets in portions, and this check may be in a later one. Normally one
-        // portion is enough.
+
+        // If the process was paused, all timers and sockets become ready at once. The runtime
+        // handles socket events in batches, so yield several times to let this check's event
+        // through. Otherwise one yield is enough.
         let late = clock::monotonic().saturating_duration_since(self.at) > limits::HELD_UP;
         for _ in 0..if late { limits::LAST_LOOKS } else { 1 } {
             tokio::task::yield_now().await;
@@ -130,14 +139,16 @@ impl<'a> Deadline<'a> {
         Err(self.struck(phase))
     }
 
-    /// The failure for a timeout in `phase`.
+    /// Returns the failure for a timeout during `phase`.
     pub fn struck(&self, phase: Phase) -> Failure {
         ran_out(phase, self.timeout)
     }
 }
 
-/// The failure of a check whose answer came too late. If this process was stopped meanwhile, it
-/// finds the answer anyway, but the phases, which measure the target's time, exceed the timeout.
+/// Returns a timeout failure if the measured phases add up to more than `timeout`.
+///
+/// This catches a late response that was only accepted because the process was paused when the
+/// deadline passed.
 pub fn overrun(phases: &Phases, timeout: Span) -> Option<Failure> {
     let mut total = Duration::ZERO;
     let in_order = [

@@ -1,8 +1,8 @@
 //! Connects to a target.
 //!
-//! [`dial`] finds the addresses, checks them against the policy, and connects. [`secure`] makes a
-//! TLS handshake on the connection. Both write their measurements into the observation at once, so
-//! that a check that fails later still has them.
+//! [`dial`] resolves the addresses, checks them against the egress policy and connects.
+//! [`handshake_tls`] then performs a TLS handshake. Both record their timings immediately, so that
+//! the timings survive a later failure.
 
 use super::ProbeContext;
 use super::connect::connect;
@@ -16,7 +16,7 @@ use hyperverge_protocol::egress::Destination;
 use hyperverge_protocol::outcome::{FailedAddress, Observation};
 use std::time::{Duration, Instant};
 
-/// Finds the addresses of `destination` with `route`, and connects to one of them.
+/// Resolves `destination` using `route`, and connects to one of its addresses.
 pub async fn dial(
     context: &ProbeContext,
     route: &Route,
@@ -44,7 +44,7 @@ pub async fn dial(
     }
 }
 
-/// Makes a TLS handshake with `name` over `stream`. `shown` names the target in messages.
+/// Performs a TLS handshake over `stream`. `display_name` identifies the target in messages.
 pub async fn secure<S: Stamped>(
     handshake: &Handshake,
     shown: &str,
@@ -58,8 +58,9 @@ pub async fn secure<S: Stamped>(
     let took = since(began);
     let shaken = shaken.map(|shaken| shaken.map_err(|error| handshake.failure(shown, &error)));
     let shaken = shaken.flatten();
-    // Only the time of the peer counts, if it is known: not the delay of reading, and not the
-    // computing time of this host.
+
+    // Where possible, count only the time spent waiting for the peer, excluding local read delays
+    // and CPU time.
     let peers = shaken.as_ref().map_or(took, |stream| stream.waited().saturating_sub(waited));
     add(&mut seen.phases.tls, peers);
     if let Some(facts) = handshake.facts(shaken.as_ref().ok()) {
@@ -68,7 +69,7 @@ pub async fn secure<S: Stamped>(
     Ok(Secured { stream: shaken?, asked: handshake.asked() })
 }
 
-/// Records the addresses that failed before one answered.
+/// Records the addresses that failed before a connection succeeded.
 pub(super) fn note_failed(seen: &mut Observation, failed: Vec<FailedAddress>) {
     for one in failed {
         let known = &mut seen.details_mut().failed_addresses;
@@ -78,12 +79,12 @@ pub(super) fn note_failed(seen: &mut Observation, failed: Vec<FailedAddress>) {
     }
 }
 
-/// The time since `began`.
+/// Returns the monotonic time elapsed since `start`.
 pub fn since(began: Instant) -> Duration {
     clock::monotonic().saturating_duration_since(began)
 }
 
-/// Adds `took` to a phase. The phases of several connections are summed.
+/// Adds to a phase's duration, so that timings are summed across connections.
 pub fn add(phase: &mut Option<Duration>, took: impl Into<Option<Duration>>) {
     if let Some(took) = took.into() {
         *phase = Some(phase.unwrap_or_default() + took);

@@ -1,4 +1,4 @@
-//! `network.each_address`: makes the check at every address of the target at the same time.
+//! `network.each_address`: checks all of a target's IP addresses concurrently.
 
 use super::deadline::timed;
 use super::dial::{add, since};
@@ -17,8 +17,10 @@ use hyperverge_protocol::outcome::{Observation, Reason};
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// Makes one check of `spec` at each address. A name with more than [`ADDRESSES`] has its lowest
-/// ones checked, so that every check means the same.
+/// Checks each of the target's addresses, and merges the results.
+///
+/// If there are more than [`ADDRESSES`], only the lowest are checked, so that successive checks are
+/// comparable.
 pub(super) async fn run(
     context: &ProbeContext,
     spec: &MonitorSpec,
@@ -39,9 +41,11 @@ pub(super) async fn run(
         failure.end(&mut seen);
         return seen;
     }
+
     addresses.sort_unstable();
     addresses.dedup();
     addresses.truncate(ADDRESSES);
+
     let lookup_ms = u64::try_from(since(began).as_millis()).unwrap_or(u64::MAX);
     let left = Span(spec.timeout().0.saturating_sub(Duration::from_millis(lookup_ms)));
     let at = |address: IpAddr| {
@@ -50,6 +54,7 @@ pub(super) async fn run(
         async move { (address, Prepared::new(context, &one).run_once(context, check).await) }
     };
     let checks: FuturesUnordered<_> = addresses.into_iter().map(at).collect();
+
     let mut whole = of_addresses(checks.collect().await);
     add(&mut whole.phases.resolve, seen.phases.resolve);
     whole

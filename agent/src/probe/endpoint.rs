@@ -1,4 +1,4 @@
-//! Reads targets with a host and a port.
+//! Parses `host:port` targets.
 
 use super::failure::Failure;
 use hyperverge_protocol::egress::{Destination, EgressPolicy, parse_endpoint};
@@ -6,20 +6,21 @@ use hyperverge_protocol::outcome::Reason;
 use rustls_pki_types::ServerName;
 use url::Host;
 
-/// Where to connect, and under which name.
+/// A parsed `host:port` target.
 #[derive(Debug)]
 pub struct Target {
     pub destination: Destination,
     pub port: u16,
-    /// The name for the certificate. `None` if TLS cannot have such a name.
+    /// The name to verify the certificate against, or `None` if the host isn't a valid TLS server
+    /// name.
     pub server_name: Option<ServerName<'static>>,
-    /// Host and port for messages.
+    /// The `host:port` to show in messages.
     pub shown: String,
 }
 
 impl Target {
-    /// Reads `text`. `usual` is the default port. Checks the host against the policy, as far as
-    /// that is possible without the network.
+    /// Parses a target, and checks its host against the egress policy as far as is possible without
+    /// a DNS lookup.
     pub fn new(text: &str, usual: Option<u16>, egress: &EgressPolicy) -> Result<Self, Failure> {
         let refuse = |rule: &dyn std::fmt::Display| {
             Failure::unsupported(Reason::UnsupportedSpec, format!("target {rule}"))
@@ -39,7 +40,7 @@ impl Target {
     }
 }
 
-/// The name that the certificate of `host` must have. TLS names have no dot at the end.
+/// Returns the TLS server name for `host`, without any trailing dot.
 pub(crate) fn server_name(host: &Host<&str>) -> Option<ServerName<'static>> {
     match host {
         Host::Ipv4(address) => Some(ServerName::IpAddress((*address).into())),

@@ -1,7 +1,7 @@
-//! Why a check did not succeed, and whether the target caused it.
+//! Describes why a check did not succeed, and whether the target is responsible.
 //!
-//! All functions for probes return a [`Failure`]. `Fail` accuses the target and may notify people.
-//! So an error has this outcome only if this host cannot have caused it.
+//! All probe functions report errors as a [`Failure`]. The `Fail` outcome blames the target and can
+//! trigger alerts, so it is only used for errors that the agent's host cannot have caused.
 
 use super::limits;
 use super::tls::TlsOptionsError;
@@ -13,7 +13,7 @@ use rustix::io::Errno;
 use std::io;
 use std::time::Duration;
 
-/// An outcome other than `ok`, with its reason and a message for people.
+/// An outcome other than `ok`, with its reason and a human-readable message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub outcome: Outcome,
@@ -21,7 +21,8 @@ pub struct Failure {
     pub message: String,
     /// The failure details behind `message`. Use [`Self::map_message`] to update both fields.
     pub metadata: Box<MessageMetadata>,
-    /// Whether the check did not reach its target; see [`before_target`](Self::before_target).
+    /// Whether the check failed before reaching its target. See
+    /// [`before_target`](Self::before_target).
     pub before_target: bool,
 }
 
@@ -31,39 +32,39 @@ impl Failure {
         Self { outcome, reason, message, metadata, before_target: false }
     }
 
-    /// The target did not meet the expectations.
+    /// Creates a failure caused by the target.
     pub fn target(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Fail, reason, message)
     }
 
-    /// The target exceeded a soft limit.
+    /// Creates a degraded result, for a target that exceeded a warning threshold.
     pub fn degraded(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Degraded, reason, message)
     }
 
-    /// The policy of this host forbids the check.
+    /// Creates a failure for a check that the host's egress policy forbids.
     pub fn policy(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Policy, reason, message)
     }
 
-    /// This agent cannot make the check.
+    /// Creates a failure for a check that this agent is unable to run.
     pub fn unsupported(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         Self::new(Outcome::Unsupported, reason, message)
     }
 
-    /// Marks a check that failed in a lookup or at a proxy. It says nothing about the target,
-    /// whatever the reason is.
+    /// Marks the failure as having occurred during DNS resolution or at a proxy, so that it is not
+    /// taken as evidence about the target itself.
     pub fn before_target(self) -> Self {
         Self { before_target: true, ..self }
     }
 
-    /// Puts `place` before the message.
+    /// Prepends `prefix` to the message.
     #[must_use]
     pub fn named(self, place: &str) -> Self {
         self.map_message(|message| message.prepend(place))
     }
 
-    /// Puts `text` after the message.
+    /// Appends `suffix` to the message.
     #[must_use]
     pub fn followed_by(self, text: &str) -> Self {
         self.map_message(|message| message.append(text))
@@ -89,8 +90,8 @@ impl Failure {
         FailureMessage { text: self.message, metadata: self.metadata }
     }
 
-    /// A failure of this host's operating system, if `error` is one. Missing descriptors, ports,
-    /// memory or permissions say nothing about the target.
+    /// Returns a failure if `error` has a local cause. A lack of file descriptors, ports, memory or
+    /// permissions is not the target's fault.
     pub fn of_this_host(error: &io::Error) -> Option<Self> {
         let (reason, what) = match Errno::from_io_error(error)? {
             Errno::MFILE | Errno::NFILE => (Reason::AgentFault, "has no file descriptor left"),
@@ -106,8 +107,10 @@ impl Failure {
         Some(Self::unsupported(reason, format!("the agent's host {what}")))
     }
 
-    /// Blames this host if the check `took` much longer than its timeout. Then the process was
-    /// stopped, suspended or overloaded, and even a closed connection may be a consequence.
+    /// Converts the failure into an agent fault if the check ran far past its timeout.
+    ///
+    /// That means that the process was stopped, suspended or overloaded, which could explain even a
+    /// closed connection.
     pub fn unless_stalled(self, took: Duration, timeout: Span) -> Self {
         let over = took.saturating_sub(timeout.0);
         if over <= limits::STALL || !matches!(self.outcome, Outcome::Fail | Outcome::Degraded) {
@@ -119,14 +122,14 @@ impl Failure {
         Self::unsupported(Reason::AgentFault, message)
     }
 
-    /// Writes this failure into the observation.
+    /// Sets the observation's outcome, reason and message from this failure.
     pub fn end(self, seen: &mut Observation) {
         seen.outcome = self.outcome;
         seen.reason = Some(self.reason);
         seen.set_message(self.into_message());
     }
 
-    /// Makes an observation without measurements.
+    /// Converts the failure into an observation with no measurements.
     pub fn bare(self) -> Observation {
         Observation {
             metadata: Some(self.metadata),
@@ -134,10 +137,11 @@ impl Failure {
         }
     }
 
-    /// The result of an inverted check, whose target is expected to fail. `None` is the expected
-    /// failure. A failed lookup or proxy is not one, and neither is a missing name. Otherwise a
-    /// typing error in the name would look like a working firewall. Failures of this host stay as
-    /// they are.
+    /// Inverts the failure for a check that is expected to fail, returning `None` if the check
+    /// passes.
+    ///
+    /// DNS and proxy failures don't count as the expected failure, or a typo in the hostname would
+    /// look like a working firewall. Local failures are also returned unchanged.
     fn inverted(self) -> Option<Self> {
         match self.outcome {
             Outcome::Fail if !self.before_target => None,
@@ -151,7 +155,7 @@ impl Failure {
     }
 }
 
-/// Applies `invert: true`: the target is expected to fail.
+/// Applies `invert: true`, under which the target is expected to fail.
 pub fn inverted(judged: Result<(), Failure>) -> Result<(), Failure> {
     match judged {
         Ok(()) => Err(Failure::succeeded()),
@@ -159,8 +163,8 @@ pub fn inverted(judged: Result<(), Failure>) -> Result<(), Failure> {
     }
 }
 
-/// Ignores failures of checks during which the host slept. Their clock stood still, and peers have
-/// closed the connection meanwhile.
+/// Converts a target failure into an agent fault if the host was suspended during the check. Timers
+/// stop during suspend, and the peer may have closed the connection in the meantime.
 pub fn ignore_if_suspended(judged: Result<(), Failure>, slept: Duration) -> Result<(), Failure> {
     let accuses = |failure: &Failure| matches!(failure.outcome, Outcome::Fail | Outcome::Degraded);
     if slept <= limits::SLEPT || !judged.as_ref().is_err_and(accuses) {
@@ -241,7 +245,7 @@ mod tests {
             assert_eq!(failure.outcome, then, "{boot_s} {awake_s} {outcome:?}");
             assert_eq!(failure.reason == Reason::AgentFault, then != outcome);
         }
-        // The clocks are read one after the other.
+        // The two clocks aren't read atomically, so the difference can be slightly negative.
         let earlier = Moment { boot_us: began.boot_us - 3, ..began };
         assert_eq!(began.slept_until(&earlier), Duration::ZERO);
     }

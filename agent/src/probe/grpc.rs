@@ -1,5 +1,6 @@
-//! `kind: grpc`: calls `grpc.health.v1.Health/Check`, which is an HTTP/2 request with a short
-//! binary body.
+//! The gRPC probe (`kind: grpc`).
+//!
+//! Calls `grpc.health.v1.Health/Check`, which is an HTTP/2 request with a short binary body.
 
 use super::deadline::timed;
 use super::failure::Failure;
@@ -13,28 +14,28 @@ use hyperverge_protocol::redaction::excerpt;
 use percent_encoding::percent_decode;
 use prost::Message;
 
-/// Characters of the server's own text in a message.
+/// Maximum number of characters of the server's `grpc-message` to quote in a failure.
 const WORDS: usize = 200;
-/// A flag for compression, and the length of the message.
+/// Size of the gRPC message prefix, which holds the compression flag and the message length.
 const PREFIX_BYTES: usize = 5;
-/// The names of the codes in `grpc-status`, from 0.
+/// Space-separated names of the `grpc-status` codes, in numeric order starting at 0.
 const CODES: &str = "OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND \
     ALREADY_EXISTS PERMISSION_DENIED RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE \
     UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS UNAUTHENTICATED";
 
-/// `grpc.health.v1.HealthCheckResponse`.
+/// The `grpc.health.v1.HealthCheckResponse` message.
 #[derive(Message)]
 struct Health {
     #[prost(int32, tag = "1")]
     status: i32,
 }
 
-/// A prepared monitor of this kind.
+/// A probe that calls a gRPC server's health service.
 #[derive(Debug)]
 pub struct GrpcProbe {
     call: HttpProbe,
     timeout: Span,
-    /// The checked service in messages.
+    /// Name used for the checked service in failure messages.
     shown: String,
 }
 
@@ -42,6 +43,7 @@ impl Probe for GrpcProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let service = spec.grpc.service.as_deref().unwrap_or_default();
         let scheme = if spec.grpc.tls { "https" } else { "http" };
+
         let mut call = spec.clone();
         call.kind = Kind::Http;
         call.target = format!("{scheme}://{}/grpc.health.v1.Health/Check", spec.target);
@@ -55,6 +57,7 @@ impl Probe for GrpcProbe {
             version: HttpVersion::Http2,
             ..spec.http.shared()
         };
+
         let shown = if service.is_empty() { spec.target.clone() } else { service.to_owned() };
         Ok(Self { call: HttpProbe::prepare(context, &call)?, timeout: spec.timeout(), shown })
     }
@@ -64,10 +67,11 @@ impl Probe for GrpcProbe {
         let mut ended = timed!(self.timeout, |deadline, seen| {
             let asked = self.call.ask(context, check, None, &mut session, &mut deadline, &mut seen);
             let (asked, answer) = (asked.await, session.take_answer());
-            // What the server says counts more than a limit that it exceeds.
+            // An error reported by the server takes precedence over an exceeded limit.
             if answer.fields.is_empty() { asked } else { self.judge(&answer).and(asked) }
         });
-        // The HTTP facts and the binary body are no use to people.
+
+        // Drop the HTTP details and the binary body, which aren't useful to users.
         if let Some(details) = &mut ended.seen.details {
             details.http = None;
         }
@@ -89,6 +93,7 @@ impl GrpcProbe {
             "NOT_FOUND" => (&grpc::NOT_SERVING, "is not known to the health service"),
             _ => (&grpc::NOT_SERVING, "answers with an error"),
         };
+
         let words = percent_decode(field("grpc-message").unwrap_or_default()).decode_utf8_lossy();
         let said = format!("{name}: {}", excerpt(&words, WORDS));
         let message = format!("{} {what} ({})", self.shown, said.trim_end_matches([':', ' ']));
@@ -107,7 +112,8 @@ impl GrpcProbe {
     }
 }
 
-/// An uncompressed message with its length: the field `service`, unless it is empty.
+/// Encodes an uncompressed, length-prefixed `HealthCheckRequest`, omitting `service` if it is
+/// empty.
 fn question(service: &str) -> String {
     let length = |bytes: usize| char::from(u8::try_from(bytes).unwrap_or(0));
     if service.is_empty() {

@@ -1,24 +1,24 @@
-//! Measures how long a peer took to accept a connection, with the data of the kernel.
+//! Measures the duration of a TCP handshake using the kernel's `TCP_INFO`.
 
 use nix::sys::socket::{GetSockOpt, sockopt::GetStruct};
 use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-/// The beginning of the kernel's `struct tcp_info` (linux/tcp.h). New fields are only added at its
-/// end.
+/// The leading fields of the kernel's `struct tcp_info` (`linux/tcp.h`). The layout is stable
+/// because the kernel only ever appends fields.
 #[repr(C)]
 #[derive(Debug, Clone, Copy)]
 struct TcpInfo {
     state_and_options: [u8; 8],
     timers_and_counts: [u32; 15],
-    /// Smoothed round trip, microseconds.
+    /// Smoothed round-trip time in microseconds.
     rtt: u32,
     windows: [u32; 7],
     total_retrans: u32,
 }
 
-/// The socket option `TCP_INFO`, with the fields above.
+/// The `TCP_INFO` socket option, read as a `TcpInfo`.
 #[derive(Debug, Clone, Copy)]
 struct TcpInfoOption;
 
@@ -30,15 +30,18 @@ nix::getsockopt_impl!(
     GetStruct<TcpInfo>
 );
 
-/// The time from SYN to SYN-ACK, for a connection on which nothing was sent yet. `None` if the
-/// kernel does not report it, or if the SYN was sent again: then the round trip is not the time of
-/// the connection.
+/// Returns the time from SYN to SYN-ACK. Must be called before any data is sent.
+///
+/// Returns `None` if the kernel doesn't report the round-trip time, or if the SYN was
+/// retransmitted, in which case the round-trip time differs from the connect time.
 pub(super) fn round_trip(socket: &impl AsFd) -> Option<Duration> {
-    /// QEMU's user mode answers with four bytes, and nix panics at that. It is not asked again.
+    /// Disables further queries after a truncated result. QEMU user mode returns only four bytes,
+    /// which makes nix panic.
     static IS_TRUNCATED: AtomicBool = AtomicBool::new(false);
     if IS_TRUNCATED.load(Relaxed) {
         return None;
     }
+
     let socket = socket.as_fd();
     let answer = std::panic::catch_unwind(|| TcpInfoOption.get(&socket));
     let info = answer.inspect_err(|_| IS_TRUNCATED.store(true, Relaxed)).ok()?.ok()?;

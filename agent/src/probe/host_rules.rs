@@ -1,4 +1,4 @@
-//! The rules of `[egress]` besides addresses: ports, the rate for each target, and the host's proxy.
+//! Enforces the `[egress]` settings for ports, per-target rate limits and the host's proxy.
 
 use super::ProbeContext;
 use super::failure::Failure;
@@ -8,12 +8,12 @@ use hyperverge_protocol::outcome::Reason;
 use std::ops::RangeInclusive;
 use std::sync::PoisonError;
 
-/// The default allows everything, without a proxy.
+/// Egress restrictions set by the agent's host. The default allows everything and uses no proxy.
 #[derive(Debug, Default)]
 pub struct HostRules {
-    /// Empty: all.
+    /// Allowed destination ports. An empty list allows all ports.
     pub ports: Vec<RangeInclusive<u16>>,
-    /// 0: any number.
+    /// Maximum number of checks per target host per minute, or 0 for no limit.
     pub checks_per_minute: u32,
     pub proxy: Option<Proxy>,
     pub no_proxy: Vec<String>,
@@ -21,7 +21,7 @@ pub struct HostRules {
 }
 
 impl ProbeContext {
-    /// Refuses a port that this host does not allow.
+    /// Returns an error if the agent's host doesn't allow connections to `port`.
     pub(super) fn judge_port(&self, port: u16) -> Result<(), Failure> {
         let ports = &self.0.rules.ports;
         if ports.is_empty() || ports.iter().any(|range| range.contains(&port)) {
@@ -31,7 +31,7 @@ impl ProbeContext {
         Err(Failure::policy(Reason::PolicyPort, message))
     }
 
-    /// Counts a check of `host`, and refuses it above this host's rate.
+    /// Records a check of `host`, returning an error if it exceeds the per-target rate limit.
     pub(super) fn judge_rate(&self, host: &str) -> Result<(), Failure> {
         let mut rate = self.0.rate.lock().unwrap_or_else(PoisonError::into_inner);
         if rate.admit(host, clock::boot_us()) {

@@ -1,15 +1,15 @@
-//! Keeps simultaneous lookups of the same name independent.
+//! Keeps concurrent lookups of the same name independent.
 //!
-//! If two tasks ask hickory for the same name at the same time, both get the same answer. That is
-//! wrong for checks: one lost datagram would fail all monitors of a host, and the second task would
-//! not know its own waiting time and timeout. Only lookups of the same resolver are shared, so
-//! simultaneous lookups of a name use different ones.
+//! hickory deduplicates concurrent queries for a name. This is undesirable for checks: one lost
+//! datagram would fail every monitor of a host, and the second check would have no timing or
+//! timeout of its own. Deduplication only happens within a resolver, so concurrent lookups of a
+//! name are given different resolvers.
 
 use super::limits::LOOKUP_LANES;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A set of equal resolvers. It grows with the number of simultaneous lookups of one name.
+/// A pool of identical resolvers, which grows with the number of concurrent lookups of one name.
 #[derive(Debug)]
 pub(super) struct Lanes<T> {
     state: Mutex<State<T>>,
@@ -17,9 +17,9 @@ pub(super) struct Lanes<T> {
 
 #[derive(Debug)]
 struct State<T> {
-    /// Between 1 and [`LOOKUP_LANES`] resolvers.
+    /// Always contains between 1 and [`MAX_RESOLVER_POOL_SIZE`] resolvers.
     lanes: Vec<Arc<T>>,
-    /// For each name, one bit for each resolver that is looking it up.
+    /// Maps each name to a bitmask of the resolvers currently looking it up.
     busy: HashMap<String, u64>,
 }
 
@@ -28,8 +28,10 @@ impl<T> Lanes<T> {
         Self { state: Mutex::new(State { lanes: vec![Arc::new(first)], busy: HashMap::new() }) }
     }
 
-    /// Returns a resolver that is not looking up `name`, and makes one with `another` if necessary.
-    /// If there are too many, returns the last one without a lane.
+    /// Returns a resolver that isn't already looking up `name`, calling `create` if a new one is
+    /// needed.
+    ///
+    /// If the pool is full, returns the last resolver without a guard.
     pub(super) fn enter(
         &self,
         name: &str,
@@ -41,6 +43,7 @@ impl<T> Lanes<T> {
         if index == state.lanes.len() && index < LOOKUP_LANES {
             state.lanes.extend(another().map(Arc::new));
         }
+
         let Some(chosen) = state.lanes.get(index).map(Arc::clone) else {
             return (Arc::clone(&state.lanes[state.lanes.len() - 1]), None);
         };
@@ -48,18 +51,18 @@ impl<T> Lanes<T> {
         (chosen, Some(Lane { lanes: self, name: name.to_owned(), index }))
     }
 
-    /// Returns any resolver, for lookups that may share an answer.
+    /// Returns a resolver for lookups that are allowed to be deduplicated.
     pub(super) fn any(&self) -> Arc<T> {
         Arc::clone(&self.state().lanes[0])
     }
 
     fn state(&self) -> MutexGuard<'_, State<T>> {
-        // A panic can only happen while a resolver is made, and leaves the state valid.
+        // Ignore poisoning: only creating a resolver can panic, and that leaves the state valid.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Marks a name as being looked up until it is dropped.
+/// Marks a resolver as busy with a name until the guard is dropped.
 #[derive(Debug)]
 pub(super) struct Lane<'a, T> {
     lanes: &'a Lanes<T>,
@@ -92,18 +95,22 @@ mod tests {
                 (made < LOOKUP_LANES * 2).then_some(made)
             })
         };
+
         let (first, lane) = enter("a");
         let (other, _other_lane) = enter("b");
         assert_eq!((*first, *other), (0, 0), "other names do not matter");
         let (second, _second_lane) = enter("a");
         assert_eq!(*second, 1);
+
         drop(lane);
         let (third, _third_lane) = enter("a");
         assert_eq!(*third, 0, "the first is free again");
+
         let held: Vec<_> = (2..LOOKUP_LANES).map(|_| enter("a")).collect();
         assert!(held.iter().all(|(_, lane)| lane.is_some()));
         let (_, none) = enter("a");
         assert!(none.is_none(), "as many as there may be");
+
         drop((held, _second_lane, _third_lane, _other_lane));
         assert!(lanes.state().busy.is_empty());
     }

@@ -1,142 +1,148 @@
-//! Limits for one check on this host. `hyperverge_protocol::limits` has those that the API shares.
+//! Agent-side limits for checks. Limits shared with the API are in `hyperverge_protocol::limits`.
 
 use hyperverge_protocol::limits::TIMEOUT_MAX;
 use std::time::Duration;
 
-/// Addresses of one name that a check tries. The egress policy judges all of them.
+/// Maximum number of a name's addresses that a check tries. The egress policy still checks every
+/// address.
 pub const CONNECT_ADDRESSES: usize = 6;
-/// How long one address may take before the next is tried too (RFC 8305, section 5).
+/// Delay before trying the next address in parallel (RFC 8305, section 5).
 pub const HEAD_START: Duration = Duration::from_millis(250);
-/// Bytes of an answer's headers. Common servers send less than 16 KiB.
+/// Maximum size of the response headers. Typical servers send less than 16 KiB.
 pub const HEAD_BYTES: usize = 64 * 1024;
-/// Bytes that are read until the headers of an answer are complete. This is more than
-/// [`HEAD_BYTES`], because interim (1xx) answers may come first, and a part of the body may come
-/// along: in HTTP/2 up to its first window of 64 KiB.
+/// Maximum number of bytes read before the response headers are complete.
+///
+/// This exceeds [`MAX_HEADER_BYTES`] to allow for interim (1xx) responses and for body data that
+/// arrives with the headers, which in HTTP/2 can fill the initial 64 KiB window.
 pub const HEAD_PHASE_BYTES: u64 = 3 * HEAD_BYTES as u64;
-/// Headers of an answer in HTTP/2 or 3, uncompressed. Each counts 32 bytes more than its text (RFC
-/// 9113, section 6.5.2).
+/// Maximum uncompressed size of HTTP/2 and HTTP/3 response headers, including 32 bytes of overhead
+/// per header (RFC 9113, section 6.5.2).
 pub const HEADER_LIST_BYTES: u32 = 2 * HEAD_BYTES as u32;
-/// Bytes that are read after the headers of an answer, besides what a monitor adds to its
-/// `body_limit`. This stops empty frames, padding and compressed data without content.
+/// Maximum number of bytes read after the response headers, plus any amount by which a monitor
+/// raises its `body_limit`. This bounds empty frames, padding and compressed data that decodes to
+/// nothing.
 pub const BODY_PHASE_BYTES: u64 = 8 * 1024 * 1024;
-/// Bytes for the bodies of all running checks together: a quarter of the gigabyte that the packaged
-/// unit allows (`MemoryMax=`). The rest is for ten thousand monitors, their connections and the
-/// spool.
+/// Total memory available for the response bodies of all running checks.
+///
+/// This is a quarter of the packaged systemd unit's 1 GiB `MemoryMax=`. The rest is left for 10,000
+/// monitors, their connections and the spool.
 pub const BODIES_BYTES: usize = 256 * 1024 * 1024;
-/// What parsed JSON takes of them for each byte of a large body.
+/// Bytes of the body budget reserved for parsed JSON, per byte of a large body.
 pub const PARSED_BYTES: usize = 10;
-/// The unit in which they are counted.
+/// Granularity of reservations from the body budget, in bytes.
 pub const BODIES_STEP: usize = 16 * 1024;
-/// Members of one gzip body. Each needs a decoder, even without content. Servers send one, and
-/// combined files have a few.
+/// Maximum number of members in a gzip body. Even an empty member needs its own decoder. Servers
+/// normally send one member, and concatenated files have a few.
 pub const GZIP_MEMBERS: usize = 64;
-/// Nested codings of one body. A server uses one, and a proxy may add another.
+/// Maximum number of nested content codings. A server normally applies one, and a proxy may add
+/// another.
 pub const CODINGS: usize = 4;
-/// Bytes between two nested codings.
+/// Maximum size of the intermediate data between two nested content codings.
 pub const DECODED_BYTES: usize = 16 * 1024 * 1024;
-/// Cookies that one check keeps.
+/// Maximum number of cookies stored per check.
 pub const COOKIES: usize = 64;
-/// Bytes of one cookie with its attributes (RFC 6265, section 6.1).
+/// Maximum size of a cookie, including its attributes (RFC 6265, section 6.1).
 pub const COOKIE_BYTES: usize = 4_096;
-/// Bytes of all cookies in one request.
+/// Maximum combined size of the cookies sent in one request.
 pub const COOKIE_HEADER_BYTES: usize = 8 * 1024;
-/// Bytes of a proxy's answer to CONNECT.
+/// Maximum size of a proxy's response to CONNECT.
 pub const TUNNEL_HEAD_BYTES: usize = 16 * 1024;
-/// QUIC: streams that the peer may open. HTTP/3 uses three.
+/// Maximum number of streams that a QUIC peer may open. HTTP/3 uses three.
 pub const QUIC_PEER_STREAMS: u32 = 8;
-/// QUIC: bytes of one stream that the peer may send ahead.
+/// QUIC receive window per stream, in bytes.
 pub const QUIC_STREAM_WINDOW: u32 = 1024 * 1024;
-/// QUIC: bytes of one connection that either side may send ahead.
+/// QUIC send and receive window per connection, in bytes.
 pub const QUIC_WINDOW: u32 = QUIC_STREAM_WINDOW + 256 * 1024;
-/// QUIC: the connection ends after this time without data from the peer. This is longer than any
-/// check, so that the check's own timeout comes first.
+/// QUIC idle timeout. It exceeds the maximum check timeout, so that the check always times out
+/// first.
 pub const QUIC_IDLE: Duration = TIMEOUT_MAX.saturating_add(Duration::from_secs(10));
-/// QUIC: the interval for pings. Peers usually close an idle connection after 30 s, even if they
-/// still owe an answer.
+/// Interval between QUIC keep-alive pings. Peers typically close an idle connection after 30
+/// seconds, even if a response is pending.
 pub const QUIC_KEEP_ALIVE: Duration = Duration::from_secs(10);
-/// Headers of an answer in HTTP/1.1. [`HEAD_BYTES`] limits their size.
+/// Maximum number of HTTP/1.1 response headers. Their total size is limited by
+/// [`MAX_HEADER_BYTES`].
 pub const HEADERS: usize = 1_000;
-/// How long a failed check waits for the beginning of the answer, as a sample.
+/// Maximum time that a failed check waits for a sample of the response body.
 pub const SAMPLE_PATIENCE: Duration = Duration::from_millis(500);
-/// The time that a flow has for its clean-up, also after its timeout.
+/// Time allowed for a flow's clean-up steps, even after the check has timed out.
 pub const CLEANUP: Duration = Duration::from_secs(5);
-/// If a check ends later than this after its timeout, this host was stopped or overloaded. Then the
-/// failure does not count against the target.
+/// If a check overruns its timeout by more than this, the agent's host was paused or overloaded, so
+/// the failure isn't attributed to the target.
 pub const STALL: Duration = Duration::from_secs(1);
-/// If the host slept for longer than this during a check, a failure does not count against the
-/// target. The time must exceed the delay between reading two clocks.
+/// If the host was suspended for longer than this during a check, a failure isn't attributed to the
+/// target. Must exceed the delay between two consecutive clock reads.
 pub const SLEPT: Duration = Duration::from_secs(1);
-/// Certificates of one chain that are examined, to explain a refusal or to find the first that
-/// expires.
+/// Maximum number of certificates in a chain that are inspected to explain a rejection or find the
+/// earliest expiry.
 pub const CHAIN_CERTIFICATES: usize = 16;
-/// Host names in the message about a certificate for another host.
+/// Maximum number of certificate names listed in a hostname mismatch message.
 pub const NAMES_SHOWN: usize = 3;
-/// With this many shared TLS configurations, the agent drops those of removed monitors.
+/// Number of cached TLS configurations at which entries for removed monitors are evicted.
 pub const TLS_SWEEP: usize = 64;
-/// Certificate chains whose facts are cached, and the size of the largest cached chain.
+/// Maximum number of parsed certificate chains to cache.
 pub const TLS_CHAINS: usize = 256;
-/// See [`TLS_CHAINS`].
+/// Maximum size of a certificate chain that can be cached.
 pub const TLS_CHAIN_BYTES: usize = 16 * 1024;
-/// Independent lookups of one name at the same time. Further ones may share an answer with the
-/// last. At most the bits of a `u64`.
+/// Maximum number of independent concurrent lookups of one name. Further lookups share the last
+/// resolver and may be deduplicated. Must not exceed the number of bits in a `u64`.
 pub const LOOKUP_LANES: usize = 64;
-/// How often the host's resolver configuration is checked for changes, at most.
+/// Minimum interval between checks for changes to the host's resolver configuration.
 pub const RESOLV_CONF_LOOK: Duration = Duration::from_secs(10);
-/// How long an answer of the host's name servers proves that they work. If they fail, targets are
-/// blamed for up to this time.
+/// How long the host's name servers are considered healthy after a response. If they go down,
+/// lookup failures are attributed to targets for up to this long.
 pub const OWN_SERVERS_PATIENCE: Duration = Duration::from_secs(2);
-/// How long a lookup waits until a test query checks the host's name servers, unless they have
-/// answered recently.
+/// How long a lookup waits before sending a test query to the host's name servers, if they haven't
+/// responded recently.
 pub const OWN_SERVERS_DOUBT: Duration = Duration::from_millis(300);
-/// How long such a test query may take after the servers refused a query or failed. They know its
-/// answer, or need one query for it.
+/// Timeout for the test query sent after the host's name servers refuse or fail a lookup. The
+/// servers either have the answer cached or need only one upstream query.
 pub const OWN_SERVERS_WITNESS: Duration = Duration::from_secs(2);
-/// If a deadline is noticed later than this, the process was stopped or very busy.
+/// If a deadline fires later than this, the process is assumed to have been paused or overloaded.
 pub const HELD_UP: Duration = Duration::from_millis(5);
-/// How often a delayed check asks the runtime for new data before it counts as timed out. The
-/// runtime delivers about a thousand events at a time.
+/// Maximum number of times that a delayed check polls for pending I/O before timing out. The
+/// runtime delivers about 1,000 events per poll.
 pub const LAST_LOOKS: usize = 16;
-/// Sockets that pings share, one for each combination of protocol and options. Beyond that, sockets
-/// without a running check are closed.
+/// Number of shared ping sockets at which idle sockets are closed. Each combination of protocol and
+/// options needs its own socket.
 pub const PING_SOCKETS: usize = 64;
-/// The receive buffer of such a socket. A reply takes about 800 bytes. Many replies arrive together
-/// if this process was paused.
+/// Receive buffer size for a ping socket. Each reply uses about 800 bytes, and many can queue up
+/// while the process is paused.
 pub const PING_BUFFER_BYTES: usize = 4 * 1024 * 1024;
-/// Messages that are read before other tasks may run.
+/// Maximum number of messages read from a ping socket before yielding to other tasks.
 pub const PING_DRAIN: usize = 256;
-/// How long a pinged address may take to reply before the next address of the name is pinged.
+/// Time to wait for an echo reply before trying the target's next address.
 pub const PING_PATIENCE: Duration = Duration::from_secs(1);
-/// How often sending a request is tried, because the kernel may first report errors of other
-/// requests.
+/// Maximum number of attempts to send an echo request. Retries are needed because a send can fail
+/// with a pending error from another request.
 pub const PING_SEND_ATTEMPTS: u32 = 4;
-/// The size of answers over UDP that a name server is asked to respect. Every network transports it
-/// unfragmented (recommendation of DNS Flag Day 2020).
+/// UDP payload size advertised to name servers, as recommended by DNS Flag Day 2020 to avoid
+/// fragmentation.
 pub const DNS_UDP_PAYLOAD: u16 = 1_232;
-/// The size of answers over UDP that are accepted.
+/// Maximum accepted size of a DNS response over UDP.
 pub const DNS_UDP_BYTES: usize = 4_096;
-/// Datagrams that do not answer the query, until the check gives up.
+/// Maximum number of unrelated datagrams that a check ignores while waiting for a response.
 pub const STRAYS: u32 = 1_000;
-/// Bytes that are read from one connection. This is higher than all other limits. It stops data
-/// without content, such as empty TLS records.
+/// Maximum number of bytes read from one connection. This exceeds all other read limits, and guards
+/// against floods that carry no content, such as empty TLS records.
 pub const WIRE_BYTES: u64 = 32 * 1024 * 1024;
-/// Bytes that the server may send in one conversation.
+/// Maximum number of bytes that a server may send during a TCP conversation.
 pub const CONVERSATION_BYTES: usize = 64 * 1024;
-/// The buffer for each read of a conversation.
+/// Size of the read buffer for a TCP conversation.
 pub const READ_BYTES: usize = 2 * 1024;
-/// Steps of about 30 ns for the searches of one conversation. Beyond that, searches become rare,
-/// because an answer may arrive in very many small pieces.
+/// Budget for searching a conversation's responses, in steps of about 30 ns. Searches are throttled
+/// once it is spent, because a response may arrive in many small chunks.
 pub const SEARCH_STEPS: usize = 4 * 1024 * 1024;
-/// How long a check waits after the handshake for a server that asked for a client certificate, if
-/// the server has sent nothing else. Most servers answer the end of the connection within a round
-/// trip.
+/// Maximum time to wait after the handshake for a server that requested a client certificate and
+/// has sent nothing since. Most servers respond to a close within one round trip.
 pub const FAREWELL_PATIENCE: Duration = Duration::from_secs(2);
-/// A line of a protocol that begins unencrypted (RFC 5321 allows 512 bytes, RFC 9051 8192).
+/// Maximum line length during STARTTLS negotiation. RFC 5321 allows 512 bytes, and RFC 9051 allows
+/// 8,192.
 pub const LINE_BYTES: usize = 8 * 1024;
-/// Aliases between the requested name and its records.
+/// Maximum number of aliases followed from the queried name to its records.
 pub const DNS_ALIASES: usize = 16;
-/// An answer to `kind: udp`. Datagrams on the internet are smaller.
+/// Maximum size of a response to a UDP check. Datagrams on the internet are smaller than this.
 pub const UDP_ANSWER_BYTES: usize = 4 * 1024;
-/// The longest DNS message.
+/// Maximum size of a DNS message.
 pub const DNS_MESSAGE_BYTES: usize = 65_535;
-/// How long a trace waits for a hop before it also tries the next one.
+/// Time that a traceroute waits for a hop before also probing the next hop.
 pub const HOP_SPACING: Duration = Duration::from_millis(30);

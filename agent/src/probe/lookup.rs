@@ -1,10 +1,12 @@
-//! Measures how long name servers take for a lookup, with the kernel's time stamps.
+//! Measures DNS lookup time using kernel timestamps.
 //!
-//! hickory sends its queries through sockets that [`Provider`] makes, and uses UDP within the task
-//! of the lookup. So the sockets note their times in a task-local value, which [`timed`] reads. The
-//! result is the time from the first query to the last answer, without the time of hickory and of
-//! this process. It is `None` if the sockets did not see everything: with an answer over TCP, a
-//! missing answer, or a shared lookup.
+//! hickory sends queries through sockets created by [`TimingProvider`], and performs UDP I/O in the
+//! task that runs the lookup. The sockets can therefore record timestamps in a task-local value,
+//! which [`timed`] reads.
+//!
+//! The measurement runs from the first query to the last response, excluding time spent in hickory
+//! and the agent. It is `None` if the sockets didn't see the whole lookup, because TCP was used, a
+//! response is missing or the lookup was deduplicated.
 
 use super::arrival::{Arrivals, ask_for_stamps};
 use crate::clock;
@@ -22,22 +24,22 @@ use std::time::{Duration, Instant};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 
-/// A resolver whose lookups [`timed`] can measure.
+/// A resolver whose lookups can be measured with [`timed`].
 pub type Resolver = hickory_resolver::Resolver<Provider>;
 
 tokio::task_local! {
     static NOTES: Cell<Notes>;
 }
 
-/// What was sent and received for one lookup.
+/// Timestamps of the queries and responses in one lookup.
 #[derive(Debug, Clone, Copy, Default)]
 struct Notes {
     first_question: Option<Instant>,
     last_answer: Option<Instant>,
-    /// The requested and the answered types of records, with one bit each.
+    /// Bitmask of the record types queried, for comparison with `answered_types`.
     asked: u64,
     answered: u64,
-    /// Whether something happened that has no time stamp.
+    /// Whether part of the lookup could not be timed.
     unstamped: bool,
 }
 
@@ -50,7 +52,7 @@ impl Notes {
     fn answer(&mut self, message: &[u8], at: Instant) {
         self.last_answer = Some(at);
         self.answered |= bit(message);
-        // A truncated answer. The query is repeated over TCP.
+        // A truncated response is retried over TCP, which isn't timed.
         self.unstamped |= message.get(2).is_some_and(|flags| flags & 0x02 != 0);
     }
 
@@ -60,8 +62,8 @@ impl Notes {
     }
 }
 
-/// The bit for the type of record in the query of `message` (RFC 1035, section 4.1). Messages
-/// without a query have a bit too.
+/// Returns a bitmask for the record type in the question section of `message` (RFC 1035, section
+/// 4.1). A message without a question is treated as type 0.
 fn bit(message: &[u8]) -> u64 {
     const HEADER_BYTES: usize = 12;
     let kind = || {
@@ -77,9 +79,9 @@ fn bit(message: &[u8]) -> u64 {
     1 << (kind().unwrap_or(0) % 64)
 }
 
-/// Writes a note for the lookup of this task, if there is one.
+/// Updates the timing of the current task's lookup, if there is one.
 fn note(write: impl FnOnce(&mut Notes)) {
-    // Without a lookup, nobody needs the note.
+    // `try_with` fails outside a timed lookup, when there is nothing to record.
     let _nobody = NOTES.try_with(|cell| {
         let mut notes = cell.get();
         write(&mut notes);
@@ -87,18 +89,18 @@ fn note(write: impl FnOnce(&mut Notes)) {
     });
 }
 
-/// Marks the notes of this task as incomplete.
+/// Marks the timing of the current task's lookup as incomplete.
 pub(super) fn doubt() {
     note(|notes| notes.unstamped = true);
 }
 
-/// Makes a lookup. Also returns how long the name servers took, if that is known.
+/// Runs `lookup`, returning its output and the name servers' response time, if known.
 pub async fn timed<F: Future>(lookup: F) -> (F::Output, Option<Duration>) {
     let noted = async { (lookup.await, NOTES.with(Cell::get).took()) };
     NOTES.scope(Cell::default(), noted).await
 }
 
-/// The Tokio runtime, with sockets that note their times.
+/// A Tokio runtime provider for hickory whose UDP sockets record lookup timings.
 #[derive(Clone, Default)]
 pub struct Provider(TokioRuntimeProvider);
 
@@ -141,7 +143,7 @@ impl RuntimeProvider for Provider {
     }
 }
 
-/// A socket for one query.
+/// A UDP socket that records the timing of a single DNS query.
 #[derive(Debug)]
 pub struct Socket {
     socket: UdpSocket,
@@ -206,7 +208,7 @@ mod tests {
         notes.question(&message(28, 1), start + MS);
         notes.answer(&message(28, 0x81), start + MS * 20);
         assert_eq!(notes.took(), None, "one answer is missing");
-        // Asked again, of another server.
+        // Retry the query with another server.
         notes.question(&message(1, 1), start + MS * 30);
         notes.answer(&message(1, 0x81), start + MS * 50);
         assert_eq!(notes.took(), Some(MS * 50));

@@ -1,14 +1,17 @@
-//! Step 3 of ARCHITECTURE.md, the check: one file or folder for each kind of check.
+//! Probes, with one module for each kind of check (step 3 in `ARCHITECTURE.md`).
 //!
-//! Probes connect through [`dial`], which uses [`route`], [`resolve`], [`connect`] and [`tls`]. So
-//! all of them follow the host's egress policy, measure their phases in the same way, and end at
-//! one deadline. A probe keeps nothing between checks. What all checks of a monitor share is in
-//! [`Prepared`].
+//! Probes connect through [`dial`], which builds on [`route`], [`resolve`], [`connect`] and
+//! [`tls`]. This ensures that they all obey the host's egress policy, time their phases
+//! consistently, and stop at a single deadline. Probes keep no state between checks. Data shared by
+//! all checks of a monitor lives in [`PreparedMonitor`].
 //!
-//! To add a kind, write a type that implements [`Probe`] in a file or folder of the kind's name,
-//! and add it to [`entry`]. Test it against a server that misbehaves (`tests/all/probe/`) and against a
-//! common one (`tests/system/conformance/`). `hyperverge_protocol::probes` lists the other steps. An error
-//! that this host may have caused is never `fail`; see [`failure::Failure`].
+//! To add a kind, implement [`Probe`] in a module named after it, and register it in
+//! [`factory_for`]. Test it against a misbehaving server (`tests/all/probe/`) and a widely used
+//! implementation (`tests/system/conformance/`). `hyperverge_protocol::probes` lists the remaining
+//! steps.
+//!
+//! Errors that the agent's host may have caused are never reported as `fail`. See
+//! [`failure::Failure`].
 
 pub mod arrival;
 mod auth;
@@ -73,19 +76,20 @@ use std::sync::{Arc, Mutex};
 pub struct ProbeSettings {
     /// The networks that checks may reach.
     pub egress: EgressPolicy,
-    /// Ports, rate and proxy.
+    /// Port restrictions, the rate limit and the default proxy.
     pub rules: HostRules,
     /// The certificate authorities that checks trust.
     pub roots: Roots,
     /// The agent's version, for `User-Agent`.
     pub version: String,
-    /// Looks up names. `None` uses the host's resolver configuration.
+    /// The DNS resolver, or `None` to use the host's resolver configuration.
     pub resolver: Option<Arc<dyn Resolve>>,
-    /// The name servers for checks of kind `dns` without a server. `None` uses those of the host.
+    /// Name servers for `dns` checks that don't specify a server. Defaults to the host's name
+    /// servers.
     pub name_servers: Option<dns::NameServers>,
-    /// Bytes for the bodies of all running checks together.
+    /// Memory limit for the response bodies of all running checks combined.
     pub bodies: usize,
-    /// The URL of the list of domain registries. `None` uses only the built-in one.
+    /// URL of the domain registry list, or `None` to use only the built-in list.
     pub registries: Option<String>,
 }
 
@@ -104,18 +108,18 @@ impl Default for ProbeSettings {
     }
 }
 
-/// Why checks cannot be set up.
+/// An error creating a [`ProbeContext`].
 #[derive(Debug, thiserror::Error)]
 pub enum ProbeSetupError {
     #[error("the agent's version must be usable in a header: {0:?}")]
     Version(String),
 }
 
-/// What all checks of this process share. It is cheap to clone.
+/// State shared by all checks in this process. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct ProbeContext(Arc<Shared>, Answers);
 
-/// What checks do with HTTP answers after judging them.
+/// Whether checks keep a preview of HTTP responses after evaluating them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Answers {
     Dropped,
@@ -125,7 +129,7 @@ enum Answers {
 #[derive(Debug)]
 struct Shared {
     egress: EgressPolicy,
-    /// The policy for the host's own proxy.
+    /// An unrestricted policy, used for the proxy in the agent's own configuration.
     everywhere: EgressPolicy,
     rules: HostRules,
     rate: Mutex<TargetRate>,
@@ -143,7 +147,7 @@ struct Shared {
 }
 
 impl ProbeContext {
-    /// Prepares what is made only once: TLS configurations, resolver, headers.
+    /// Builds the shared state, including TLS configurations, the resolver and default headers.
     pub fn new(settings: ProbeSettings) -> Result<Self, ProbeSetupError> {
         let user_agent = format!("hyperverge-agent/{}", settings.version);
         let user_agent = ::http::HeaderValue::try_from(user_agent)
@@ -176,7 +180,7 @@ impl ProbeContext {
         ))
     }
 
-    /// The same context, for checks whose observations have a preview of the answers.
+    /// Returns a clone of this context whose checks include a response preview.
     #[must_use]
     pub fn previewing(&self) -> Self {
         Self(self.0.clone(), Answers::Previewed)
@@ -186,19 +190,20 @@ impl ProbeContext {
         self.1 == Answers::Previewed
     }
 
-    /// Sets the time for certificates: the boot clock plus `offset_us` microseconds.
+    /// Sets the offset from the boot clock to the time used for certificate validation.
     pub fn set_time(&self, offset_us: i64) {
         self.0.time.set_offset(offset_us);
     }
 }
 
-/// Identifies a check to its target, so that the target's operators can find its monitor.
+/// Identifies a check in its requests, so that the target's operators can trace it back to a
+/// monitor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CheckId<'a> {
     pub monitor_name: &'a str,
     pub region: &'a str,
     pub slot: i64,
-    /// The span of the check, if its requests name it.
+    /// The check's trace context, if requests should include a `traceparent` header.
     pub trace: Option<TraceContext>,
 }
 
@@ -209,18 +214,19 @@ impl CheckId<'_> {
     }
 }
 
-/// A kind of check.
+/// The implementation of one kind of check.
 pub trait Probe: std::fmt::Debug + Sized + Send + Sync + 'static {
-    /// Whether this host allows such checks.
+    /// Returns `true` if this host is able to run this kind of check.
     fn is_able() -> bool {
         true
     }
 
-    /// Prepares what all checks of a monitor share. Every check reports an error of it.
+    /// Builds the state shared by all checks of a monitor. If this fails, every check reports the
+    /// error.
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure>;
 
-    /// Makes one check. It must end within [`MonitorSpec::longest_check`], and must not panic, whatever the
-    /// target sends.
+    /// Runs one check. Must finish within [`MonitorSpec::longest_check`], and must not panic
+    /// regardless of what the target sends.
     fn run(
         &self,
         context: &ProbeContext,
@@ -228,38 +234,38 @@ pub trait Probe: std::fmt::Debug + Sized + Send + Sync + 'static {
     ) -> impl Future<Output = Ended> + Send;
 }
 
-/// What one check saw, and whether it succeeded.
+/// The observation and result of running a probe.
 #[derive(Debug)]
 pub struct Ended {
-    /// The caller sets the outcome.
+    /// The data collected by the probe. The caller sets its outcome from `result`.
     pub seen: Observation,
     pub judged: Result<(), Failure>,
-    /// Secrets that the target gave to this check. The caller redacts them.
+    /// Secrets received from the target, which the caller must redact.
     pub received: Vec<String>,
 }
 
-/// A prepared probe, or why it cannot check.
+/// A prepared probe, or the failure that every check will report.
 type Ready = Result<Box<dyn AnyProbe>, Failure>;
 
-/// A monitor that is prepared for checks.
+/// A monitor whose probe has been prepared, so that it can be checked repeatedly.
 #[derive(Debug)]
 pub struct Prepared {
     probe: Ready,
     invert: bool,
     timeout: Span,
     secrets: Secrets,
-    /// The monitor, if it checks each address.
+    /// The monitor's spec, retained if each IP address is checked separately.
     each_address: Option<Box<MonitorSpec>>,
-    /// The monitor, if its answers are previewed.
+    /// The monitor's spec, retained for redacting response previews.
     previewed: Option<Box<MonitorSpec>>,
-    /// The host that it checks, if this host limits the rate.
+    /// The target host, if per-target rate limiting is enabled.
     limited_host: Option<Box<str>>,
 }
 
-/// A [`Probe`] of any kind.
+/// An object-safe version of [`Probe`].
 trait AnyProbe: std::fmt::Debug + Send + Sync {
-    /// Calls [`Probe::run`]. In a box, because otherwise a ping would take as much memory as an
-    /// http check.
+    /// Calls [`Probe::run`]. The future is boxed so that a ping doesn't take as much memory as an
+    /// HTTP check.
     fn check<'a>(
         &'a self,
         context: &'a ProbeContext,
@@ -277,14 +283,14 @@ impl<P: Probe> AnyProbe for P {
     }
 }
 
-/// The functions of a kind.
+/// The type-erased constructor and support check for one kind of probe.
 struct Entry {
     prepare: fn(&ProbeContext, &MonitorSpec) -> Ready,
     is_able: fn() -> bool,
 }
 
 impl Entry {
-    /// For kinds that no agent checks.
+    /// The factory for monitor kinds that agents don't run.
     const NONE: Self = Self {
         prepare: |_, _| Err(Failure::unsupported(Reason::UnsupportedKind, "no agent checks it")),
         is_able: || false,
@@ -298,7 +304,7 @@ impl Entry {
     }
 }
 
-/// The registry, with one line for each kind.
+/// Returns the probe factory for a monitor kind.
 fn entry(kind: Kind) -> Entry {
     match kind {
         Kind::Http => Entry::of::<http::HttpProbe>(),
@@ -323,9 +329,10 @@ fn entry(kind: Kind) -> Entry {
 }
 
 impl Prepared {
-    /// Prepares what all checks of `spec` share. `spec` must satisfy [`MonitorSpec::check`], as the
-    /// result of [`MonitorSpec::from_json`] does. This never fails: if a monitor cannot be checked,
-    /// every check reports why.
+    /// Prepares a monitor for checking. `spec` must pass [`MonitorSpec::check`], which
+    /// [`MonitorSpec::from_json`] guarantees.
+    ///
+    /// This never fails. If the monitor can't be checked, every check reports the reason.
     pub fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self {
         let probe = (entry(spec.kind).prepare)(context, spec);
         let each_address =
@@ -337,13 +344,13 @@ impl Prepared {
         Self { probe, invert: spec.invert, timeout, secrets, each_address, previewed, limited_host }
     }
 
-    /// Makes one check. It ends within [`MonitorSpec::longest_check`].
+    /// Runs one check, which finishes within [`MonitorSpec::longest_check`].
     pub async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
         if let Some(Err(failure)) = self.limited_host.as_ref().map(|it| context.judge_rate(it)) {
             return Observation::bare(failure.outcome, Some(failure.reason), failure.message);
         }
         match &self.each_address {
-            // In a box, because few checks need so much memory.
+            // Box this large future, since most checks don't need it.
             Some(spec) => Box::pin(each_address::run(context, spec, check)).await,
             None => self.run_once(context, check).await,
         }
@@ -359,6 +366,7 @@ impl Prepared {
             },
             Ok(probe) => probe.check(context, check).await,
         };
+
         let judged = match overrun(&seen.phases, self.timeout) {
             Some(failure) if went_through(&judged) => Err(failure),
             _ => judged,
@@ -368,11 +376,16 @@ impl Prepared {
             Ok(()) => seen.sample = Vec::new(),
             Err(failure) => failure.end(&mut seen),
         }
-        // An inverted check succeeds with the answer that made its probe fail.
+
+        // Keep headers only on failure. An inverted check can succeed with headers that its probe
+        // recorded as a failure.
         let http = seen.details.as_mut().and_then(|details| details.http.as_mut());
-        if let Some(http) = http.filter(|_| seen.outcome != Outcome::Fail) {
+        if let Some(http) = http
+            && seen.outcome != Outcome::Fail
+        {
             http.headers.clear();
         }
+
         self.secrets.hide(&mut seen, &received);
         seen.preview =
             seen.preview.take().zip(self.previewed.as_ref()).map(|(mut preview, spec)| {
@@ -383,8 +396,10 @@ impl Prepared {
     }
 }
 
-/// The capabilities of this version on this host, sorted. They are determined for each session,
-/// because a permission may be granted while the agent runs.
+/// Returns the sorted probe capabilities of this agent on this host.
+///
+/// These are recomputed for each session, because permissions may be granted while the agent is
+/// running.
 pub fn capabilities() -> Vec<String> {
     let able = Kind::ALL.into_iter().filter(|kind| (entry(*kind).is_able)());
     let kinds = able.map(Kind::capability);
@@ -393,12 +408,12 @@ pub fn capabilities() -> Vec<String> {
     words
 }
 
-/// Prepares and makes one check. For repeated checks, keep a [`Prepared`].
+/// Prepares a monitor and checks it once. For repeated checks, reuse a [`PreparedMonitor`].
 pub async fn run(context: &ProbeContext, spec: &MonitorSpec, check: &CheckId<'_>) -> Observation {
     Prepared::new(context, spec).run(context, check).await
 }
 
-/// Whether the target did everything, even if late.
+/// Returns `true` if the check succeeded or was only degraded.
 fn went_through(judged: &Result<(), Failure>) -> bool {
     judged.as_ref().map_or_else(|failure| failure.outcome == Outcome::Degraded, |()| true)
 }
@@ -407,7 +422,8 @@ fn went_through(judged: &Result<(), Failure>) -> bool {
 mod tests {
     use super::*;
 
-    /// What glibc keeps at hand for a thread (tcache); above, each allocation is a search.
+    /// The largest allocation served by glibc's per-thread cache (tcache). Larger allocations are
+    /// slower.
     const AT_HAND_BYTES: usize = 1_032;
 
     #[test]

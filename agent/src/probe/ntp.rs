@@ -1,7 +1,8 @@
-//! `kind: ntp`: one query to a time server, and how far its clock is from this host's.
+//! The NTP probe (`kind: ntp`), which measures a time server's offset from the agent's clock.
 //!
-//! It uses SNTP (RFC 4330). The query has a random number as its transmit time, and a valid answer
-//! repeats it. So only somebody on the path could forge an answer. Nothing is sent twice.
+//! It sends a single SNTP query (RFC 4330), with no retransmission. The query's transmit timestamp
+//! is a random nonce that a valid response must echo, so only an on-path attacker could forge a
+//! response.
 
 use super::datagram::{DatagramSocket, refusal};
 use super::deadline::{Deadline, Phase, timed};
@@ -24,17 +25,17 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
-/// Bytes of a message without extensions.
+/// Size of an NTP message without extensions.
 const MESSAGE_BYTES: usize = 48;
 /// The first byte of a query: version 4, mode 3 (client).
 const QUESTION: u8 = 0x23;
 const SERVER_MODE: u8 = 4;
 /// The leap indicator of a clock that is not synchronised.
 const ALARM: u8 = 3;
-/// Seconds from the epoch of NTP (1900) to that of Unix (1970).
+/// Seconds between the NTP epoch (1900) and the Unix epoch (1970).
 const UNIX_EPOCH_S: u64 = 2_208_988_800;
 
-/// A prepared monitor of this kind.
+/// A probe that queries an NTP server.
 #[derive(Debug)]
 pub struct NtpProbe {
     target: Target,
@@ -69,7 +70,7 @@ impl Probe for NtpProbe {
 }
 
 impl NtpProbe {
-    /// Queries the addresses of the target until one answers.
+    /// Queries the target's addresses until one responds.
     async fn ask(
         &self,
         context: &ProbeContext,
@@ -80,6 +81,7 @@ impl NtpProbe {
         let addresses = self.route.addresses_for(context, to, deadline, seen).await?;
         let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
         let order = order.map(|address| SocketAddr::new(address, self.target.port));
+
         let strays = AtomicU32::new(0);
         let began = clock::monotonic();
         let mut race = Race::default();
@@ -88,24 +90,26 @@ impl NtpProbe {
         let lost = match answered {
             Ok(Ok(answer)) => {
                 add(&mut seen.phases.processing, answer.took);
-                (seen.address, seen.body_bytes) = (Some(answer.by), answer.bytes as u64);
+                seen.address = Some(answer.by);
+                seen.body_bytes = answer.bytes as u64;
                 answer.reply.check(answer.by)?;
                 return Ok(answer.reply.read(answer.sent, answer.received));
             }
             Ok(Err(lost)) => lost,
             Err(struck) => race.end(struck),
         };
+
         add(&mut seen.phases.processing, since(began));
         seen.address = lost.address;
         let strays = strays.into_inner();
         let silent = lost.failure.reason == Reason::TimeoutProcessing && strays > 0;
-        Err(match lost.address.filter(|_| silent) {
-            Some(server) => no_answer_among(strays, server),
-            None => lost.failure,
-        })
+        match lost.address {
+            Some(server) if silent => Err(no_answer_among(strays, server)),
+            _ => Err(lost.failure),
+        }
     }
 
-    /// Notes the facts, and compares them with the monitor's limits.
+    /// Records the measurement and compares it with the monitor's thresholds.
     fn conclude(
         &self,
         context: &ProbeContext,
@@ -117,6 +121,7 @@ impl NtpProbe {
         facts.add(&ntp::ROUND_TRIP, Number(reading.round_trip_us));
         facts.add(&ntp::STRATUM, Number(reading.stratum.into()));
         facts.add(&ntp::REFERENCE, Text(reading.reference.clone()));
+
         let exceeded = |limits: &NtpLimits| limits.violation(reading.offset_us, reading.stratum);
         if let Some((reason, message)) = exceeded(&self.options.expect) {
             return Err(Failure::target(reason, message));
@@ -129,25 +134,26 @@ impl NtpProbe {
     }
 }
 
-/// An answer, and its times.
+/// A server's reply together with its local timings.
 struct Answered {
     by: SocketAddr,
     reply: Reply,
     bytes: usize,
     took: Duration,
-    /// Time stamps of this host's clock, in the format of NTP.
+    /// Local time at which the query was sent, as an NTP timestamp.
     sent: u64,
     received: u64,
 }
 
-/// Queries one server. `strays` counts datagrams that do not answer the query.
+/// Queries one server, incrementing `stray_count` for each unrelated datagram.
 async fn ask_one(server: SocketAddr, strays: &AtomicU32) -> Result<Answered, Lost> {
     let mut socket = DatagramSocket::connected(server).await.map_err(Lost::Next)?;
     let number: u64 = clock::rng().random();
     let (began, wall) = clock::both();
     let refused = |error: std::io::Error| Lost::Next(refusal(server, &error));
     socket.socket().send(&question(number)).await.map_err(refused)?;
-    // Extensions and signatures may follow. They are ignored.
+
+    // Read only the fixed-size message, ignoring any extensions and signatures.
     let mut buffer = [0; MESSAGE_BYTES];
     loop {
         let arrival = socket.receive(&mut buffer).await.map_err(refused)?;
@@ -157,6 +163,7 @@ async fn ask_one(server: SocketAddr, strays: &AtomicU32) -> Result<Answered, Los
             let (sent, received) = (timestamp(wall), timestamp(wall + took));
             return Ok(Answered { by: server, reply, bytes: arrival.bytes, took, sent, received });
         }
+
         let strays = strays.fetch_add(1, Relaxed) + 1;
         if strays > limits::STRAYS {
             return Err(Lost::Final(no_answer_among(strays, server)));
@@ -170,7 +177,7 @@ fn no_answer_among(strays: u32, server: SocketAddr) -> Failure {
     Failure::target(Reason::Of(&ntp::MALFORMED), message)
 }
 
-/// A query with the transmit time `number`. Servers need nothing else.
+/// Encodes a query with `nonce` as its transmit timestamp. Servers don't need the other fields.
 fn question(number: u64) -> [u8; MESSAGE_BYTES] {
     let mut message = [0; MESSAGE_BYTES];
     message[0] = QUESTION;
@@ -178,14 +185,14 @@ fn question(number: u64) -> [u8; MESSAGE_BYTES] {
     message
 }
 
-/// Converts a Unix time to the format of NTP: 32 bits of seconds and 32 bits of their fraction. It
-/// starts again every 136 years, next in 2036.
+/// Converts a Unix time to an NTP timestamp, which has 32 bits each for seconds and the fraction.
+/// NTP timestamps wrap every 136 years, next in 2036.
 fn timestamp(since_epoch: Duration) -> u64 {
     let fraction = (u64::from(since_epoch.subsec_nanos()) << 32) / 1_000_000_000;
     (since_epoch.as_secs().wrapping_add(UNIX_EPOCH_S) << 32) | fraction
 }
 
-/// The result for a server's clock.
+/// A measurement of a server's clock.
 #[derive(Debug, PartialEq, Eq)]
 struct Reading {
     offset_us: i64,
@@ -194,7 +201,7 @@ struct Reading {
     reference: String,
 }
 
-/// A message from a server.
+/// An NTP message received from a server.
 #[derive(Debug)]
 struct Reply([u8; MESSAGE_BYTES]);
 
@@ -211,14 +218,15 @@ impl Reply {
         self.0[1]
     }
 
-    /// Four letters that name the reference clock. At stratum 0, they say why there is no time.
+    /// Returns the four-character ID of the reference clock or, at stratum 0, the kiss-o'-death
+    /// code.
     fn code(&self) -> Option<String> {
         let letters = self.0[12..16].iter().take_while(|byte| **byte != 0);
         let code: String = letters.map(|byte| char::from(*byte)).collect();
         (!code.is_empty() && code.chars().all(|c| c.is_ascii_graphic())).then_some(code)
     }
 
-    /// Checks that the server provides the time.
+    /// Returns an error unless the reply contains a valid, synchronised time.
     fn check(&self, server: SocketAddr) -> Result<(), Failure> {
         let failure = |reason, message| Err(Failure::target(Reason::Of(reason), message));
         match (self.stratum(), self.code()) {
@@ -232,15 +240,16 @@ impl Reply {
                 return failure(&ntp::UNSYNCHRONISED, message);
             }
         }
+
         if self.time(32) == 0 || self.time(40) == 0 {
             return failure(&ntp::MALFORMED, format!("{server} answered without a time"));
         }
         Ok(())
     }
 
-    /// Compares the server's clock with this host's. `sent` and `received` are times of this host.
+    /// Computes the clock offset and round-trip time, given the local send and receive timestamps.
     fn read(&self, sent: u64, received: u64) -> Reading {
-        // The difference is right even if the time starts again in between.
+        // Wrapping subtraction gives the correct difference across an NTP era rollover.
         let difference = |later: u64, earlier: u64| i128::from(later.wrapping_sub(earlier) as i64);
         let there = difference(self.time(32), sent);
         let back = difference(self.time(40), received);
@@ -249,6 +258,7 @@ impl Reply {
             (1, Some(code)) => code,
             _ => Ipv4Addr::new(self.0[12], self.0[13], self.0[14], self.0[15]).to_string(),
         };
+
         Reading {
             offset_us: micros((there + back) / 2),
             round_trip_us: micros((there - back).max(0)),
@@ -262,7 +272,7 @@ impl Reply {
 mod tests {
     use super::*;
 
-    /// A reply of a server whose clock read `received` and `sent`.
+    /// Builds a reply with the given server receive and transmit timestamps.
     fn reply(received: u64, sent: u64) -> Reply {
         let mut message = [0; MESSAGE_BYTES];
         message[1] = 2;
@@ -272,7 +282,7 @@ mod tests {
         Reply(message)
     }
 
-    /// The server is 5 s ahead, needs 1 s to answer, and is 0.25 s away.
+    /// The server's clock is 5 s ahead, it takes 1 s to respond, and the one-way delay is 0.25 s.
     #[test]
     fn offset_and_round_trip_are_told_apart_also_when_the_era_ends() {
         let second = 1_u64 << 32;
@@ -292,7 +302,7 @@ mod tests {
     #[test]
     fn unix_time_becomes_ntp_time() {
         assert_eq!(timestamp(Duration::ZERO), 2_208_988_800 << 32);
-        // Half a second after it begins anew.
+        // Half a second after the 2036 era rollover.
         assert_eq!(timestamp(Duration::from_millis(2_085_978_496_500)), 1 << 31);
     }
 }

@@ -1,13 +1,13 @@
-//! The order in which the addresses of a name are tried.
+//! Orders a name's addresses for connection attempts.
 
 use hyperverge_agent_core::family::{Way, ipv4_first};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
-/// Any port works, because nothing is sent.
+/// Port used for route lookups. The value is arbitrary because nothing is sent.
 const PORT: u16 = 9;
 
-/// Alternates between the families, so that a name with many unreachable IPv6 addresses is also
-/// tried with IPv4. The addresses of this host decide which family is first.
+/// Interleaves IPv6 and IPv4 addresses, so that IPv4 is tried even if a name has many unreachable
+/// IPv6 addresses. The host's source addresses determine which family comes first.
 pub(super) fn in_order(addresses: &[IpAddr]) -> impl Iterator<Item = IpAddr> {
     let mut v6 = addresses.iter().copied().filter(IpAddr::is_ipv6);
     let mut v4 = addresses.iter().copied().filter(IpAddr::is_ipv4);
@@ -21,8 +21,8 @@ pub(super) fn in_order(addresses: &[IpAddr]) -> impl Iterator<Item = IpAddr> {
     })
 }
 
-/// Connecting a datagram socket sends nothing. It only asks the routing table for the local
-/// address.
+/// Finds the source address for `destination` by connecting a UDP socket, which consults the
+/// routing table without sending anything.
 fn way(to: IpAddr) -> Way {
     let any: IpAddr =
         if to.is_ipv6() { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };

@@ -1,11 +1,11 @@
-//! The host's own name servers: which they are, and whether they work.
+//! Tracks the configuration and health of the host's name servers.
 //!
-//! The network of a host may change, so its configuration is read again when it changes.
+//! The configuration is reloaded when it changes, because the host's network may change.
 //!
-//! If the servers answer nothing, refuse everything, or fail at everything, the problem is here and
-//! no target is to blame. If that happens for one name only, the name's zone is to blame. To
-//! distinguish the two, all lookups share the time of the last useful answer. If that is long ago
-//! and a lookup waits or fails, a test query asks something that every server can answer.
+//! If the servers ignore, refuse or fail every query, the problem is with the agent's host and not
+//! with any target. If only one name is affected, the problem is with that name's zone. To tell
+//! these cases apart, all lookups share the time of the last valid response. When that time is
+//! stale and a lookup stalls or fails, the agent sends a test query that any server can answer.
 
 use super::failure::Failure;
 use super::limits::{
@@ -21,13 +21,13 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The host's resolver configuration (resolv.conf(5)).
+/// Path of the host's resolver configuration. See `resolv.conf(5)`.
 pub const RESOLV_CONF: &str = "/etc/resolv.conf";
-/// Names that need no server (hosts(5)).
+/// Path of the static host table. See `hosts(5)`.
 pub const HOSTS: &str = "/etc/hosts";
 
-/// When the host's own name servers last gave a useful answer: records, or that there are none. It
-/// is cheap to clone.
+/// Tracks when the host's name servers last gave a valid response, whether positive or negative.
+/// Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct LastAnswer(Arc<AtomicI64>);
 
@@ -38,13 +38,15 @@ impl Default for LastAnswer {
 }
 
 impl LastAnswer {
-    /// Notes an answer.
+    /// Records that the name servers have just given a valid response.
     pub fn note(&self) {
         self.0.fetch_max(clock::boot_ms(), Relaxed);
     }
 
-    /// Runs `lookup`. If it has to wait and there was no recent answer, `witness` runs beside it.
-    /// That is another query to the same servers, and `true` means that they work.
+    /// Runs `lookup`, and also runs `test_query` if the lookup is slow and the servers haven't
+    /// responded recently.
+    ///
+    /// `test_query` must query the same servers and return `true` if they are working.
     pub async fn accompany<T>(
         &self,
         lookup: impl Future<Output = T>,
@@ -54,6 +56,7 @@ impl LastAnswer {
         if let Ok(done) = tokio::time::timeout(OWN_SERVERS_DOUBT, lookup.as_mut()).await {
             return done;
         }
+
         if self.is_long_ago(clock::boot_ms()) {
             tokio::select! {
                 biased;
@@ -64,8 +67,8 @@ impl LastAnswer {
         lookup.await
     }
 
-    /// Whether the servers work in general, after they refused a query or failed. If there was no
-    /// recent answer, `witness` asks them, for a limited time.
+    /// Returns `true` if the servers are generally working, despite having refused or failed a
+    /// query. Runs `test_query` with a timeout unless they have responded recently.
     pub async fn serve_others(&self, witness: impl Future<Output = bool>) -> bool {
         if !self.is_long_ago(clock::boot_ms()) {
             return true;
@@ -77,30 +80,32 @@ impl LastAnswer {
         serve
     }
 
-    /// Whether a lookup that began at `began_ms` (boot clock) got no answer because the servers
-    /// answer nothing. If another lookup got one shortly before or since, the servers of this name
-    /// are to blame.
+    /// Returns `true` if the servers haven't responded since shortly before `started_ms` (boot
+    /// clock).
+    ///
+    /// If they have responded, an unanswered lookup is attributed to the name's own servers
+    /// instead.
     pub fn is_long_ago(&self, began_ms: i64) -> bool {
         let patience = i64::try_from(OWN_SERVERS_PATIENCE.as_millis()).unwrap_or(i64::MAX);
         self.0.load(Relaxed) < began_ms.saturating_sub(patience)
     }
 }
 
-/// The failure of a lookup without any answer.
+/// Returns the failure to report when the host's name servers don't respond at all.
 pub fn silent() -> Failure {
     Failure::unsupported(Reason::AgentFault, "the agent's own name servers do not answer")
 }
 
-/// The failure of a lookup whose servers refuse every query or fail.
+/// Returns the failure to report when the host's name servers refuse or fail every query.
 pub fn useless() -> Failure {
     let message = "the agent's own name servers refuse every question or fail at it";
     Failure::unsupported(Reason::AgentFault, message)
 }
 
-/// The content of a file, which is read again when one of several files changes.
+/// A value loaded from a file, and reloaded when any of the watched files changes.
 #[derive(Debug)]
 pub struct Watched<T> {
-    /// The file to read, and others to watch. If empty, the value never changes.
+    /// The files to watch, starting with the file to load. If empty, the value never changes.
     files: Vec<PathBuf>,
     read: fn(&Path) -> T,
     state: Mutex<State<T>>,
@@ -113,8 +118,8 @@ struct State<T> {
     value: Arc<T>,
 }
 
-/// Device, inode, size and time of change of a file. The time alone is not enough, because a new
-/// file may have the old time.
+/// A file's device, inode, size and modification time. The time alone is insufficient, because a
+/// replacement file may have the same modification time.
 type Mark = (u64, u64, u64, i64, i64);
 
 fn mark(file: &Path) -> Option<Mark> {
@@ -123,29 +128,29 @@ fn mark(file: &Path) -> Option<Mark> {
 }
 
 impl<T> Watched<T> {
-    /// Reads the first of `files`, and reads it again when one of them changes.
+    /// Loads the first of `files`, and reloads it whenever any of them changes.
     pub fn new(files: &[&Path], read: fn(&Path) -> T) -> Self {
         let files: Vec<PathBuf> = files.iter().map(|file| (*file).to_owned()).collect();
-        // The marks are taken first, so a change in between leads to another read.
+        // Take the fingerprints before loading, so that a concurrent change triggers a reload.
         let marks = files.iter().map(|file| mark(file)).collect();
         let value = Arc::new(read(files.first().map_or(Path::new(""), PathBuf::as_path)));
         let state = State { looked_ms: clock::boot_ms(), marks, value };
         Self { files, read, state: Mutex::new(state) }
     }
 
-    /// A value that never changes.
+    /// Wraps a value that is never reloaded.
     pub fn fixed(value: T, read: fn(&Path) -> T) -> Self {
         let state = State { looked_ms: 0, marks: Vec::new(), value: Arc::new(value) };
         Self { files: Vec::new(), read, state: Mutex::new(state) }
     }
 
-    /// The value. Changes of the file are noticed after a short time.
+    /// Returns the current value. File changes are picked up after a short delay.
     pub fn current(&self) -> Arc<T> {
         self.at(clock::boot_ms())
     }
 
     fn at(&self, now_ms: i64) -> Arc<T> {
-        // A value is replaced as a whole, so a panic leaves the state valid.
+        // Ignore poisoning: the value is replaced in one step, so a panic leaves the state valid.
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let every = i64::try_from(RESOLV_CONF_LOOK.as_millis()).unwrap_or(i64::MAX);
         if let Some(file) = self.files.first()
@@ -175,16 +180,19 @@ mod tests {
         let now = clock::boot_ms();
         let every = i64::try_from(RESOLV_CONF_LOOK.as_millis()).expect("a short time");
         assert_eq!(*watched.at(now), None);
+
         fs::write(&file, "nameserver 192.0.2.1").expect("a file");
         assert_eq!(*watched.at(now), None, "looked at too soon");
         let first = watched.at(now + every);
         assert_eq!(first.as_deref(), Some("nameserver 192.0.2.1"));
         assert!(Arc::ptr_eq(&first, &watched.at(now + 2 * every)), "read in vain");
+
         let next = room.path().join("next");
         fs::write(&next, "nameserver 192.0.2.2").expect("a file");
         fs::rename(&next, &file).expect("in its place");
         let second = watched.at(now + 3 * every);
         assert_eq!(second.as_deref(), Some("nameserver 192.0.2.2"));
+
         fs::write(&other, "192.0.2.3 shop").expect("a file");
         assert!(!Arc::ptr_eq(&second, &watched.at(now + 4 * every)), "the other file changed");
     }

@@ -1,12 +1,12 @@
 //! Connects to a target over QUIC.
 //!
-//! QUIC connects during the handshake, so there is only the phase `tls`. Each connection has its
-//! own UDP socket, as in browsers: load balancers and NAT send everything from one port to the same
-//! server, even if that is gone. A closed port looks like one that never answers, because the
-//! kernel reports ICMP errors only to sockets with a single peer.
+//! QUIC combines connection setup with the TLS handshake, so only the `tls` phase is recorded. As
+//! in browsers, each connection uses its own UDP socket, because load balancers and NATs keep
+//! routing a source port to the same server even after that server has gone. A closed port looks
+//! like a timeout, because the kernel only reports ICMP errors on connected sockets.
 //!
-//! Each address is checked against the policy before anything is sent. quinn accepts packets of a
-//! connection only from its address.
+//! Each address is checked against the egress policy before anything is sent, and quinn only
+//! accepts a connection's packets from that address.
 
 use super::ProbeContext;
 use super::connect::has_route;
@@ -30,26 +30,27 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Transport settings of all connections.
+/// Transport configuration shared by all QUIC checks.
 #[derive(Debug, Clone)]
 pub struct QuicSettings(Arc<TransportConfig>);
 
-/// The target of a connection.
+/// The target of a QUIC connection.
 #[derive(Debug, Clone, Copy)]
 pub struct QuicTarget<'a> {
     pub destination: &'a Destination,
     pub port: u16,
-    /// The name to request and to verify.
+    /// The name used for SNI and certificate verification.
     pub name: &'a ServerName<'static>,
-    /// The target's name in messages.
+    /// Name used for the target in failure messages.
     pub shown: &'a str,
 }
 
 impl QuicSettings {
-    /// Settings with the limits of [`limits`].
+    /// Creates a transport configuration from the constants in [`limits`].
     pub fn new() -> Self {
         let mut transport = TransportConfig::default();
-        // This limit fits into a variable-length integer. Otherwise there would be no limit.
+        // A failed conversion would disable the timeout, but the constant always fits in a QUIC
+        // varint.
         let idle = IdleTimeout::try_from(limits::QUIC_IDLE).ok();
         transport
             .max_concurrent_bidi_streams(0u8.into())
@@ -78,7 +79,7 @@ fn of_this_host(error: &io::Error) -> Failure {
     })
 }
 
-/// Finds the addresses of `target` with `route`, and connects to the first that answers.
+/// Resolves `target` using `route`, and connects to the first address that responds.
 pub async fn connect(
     context: &ProbeContext,
     route: &Route,
@@ -89,6 +90,7 @@ pub async fn connect(
 ) -> Result<quinn::Connection, Failure> {
     let to = (target.destination, target.port);
     let addresses = route.addresses_for(context, to, deadline, seen).await?;
+
     let began = clock::monotonic();
     let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
     let order = order.map(|address| SocketAddr::new(address, target.port));
@@ -100,6 +102,7 @@ pub async fn connect(
     if let Some(facts) = learnt.into_inner().unwrap_or_else(PoisonError::into_inner) {
         tls::note(seen, facts);
     }
+
     match shaken.unwrap_or_else(|struck| Err(race.end(struck))) {
         Ok((address, connection)) => {
             seen.address = Some(address);
@@ -113,7 +116,7 @@ pub async fn connect(
     }
 }
 
-/// Connects to one address, and notes the facts of its certificate.
+/// Connects to one address, and stores the certificate details in `tls_facts`.
 async fn attempt(
     context: &ProbeContext,
     address: SocketAddr,
@@ -125,6 +128,7 @@ async fn attempt(
         let message = format!("the agent's host has no route to {address}");
         return Err(Lost::Next(Failure::unsupported(Reason::UnsupportedFamily, message)));
     }
+
     let handshake = client.begin(target.name);
     let unable = |error: &dyn std::fmt::Display| {
         let message = format!("the agent cannot speak QUIC: {error}");
@@ -133,6 +137,7 @@ async fn attempt(
     let crypto = QuicClientConfig::try_from(Arc::clone(handshake.config()));
     let mut config = ClientConfig::new(Arc::new(crypto.map_err(|error| unable(&error))?));
     config.transport_config(Arc::clone(&context.0.quic.0));
+
     let local: SocketAddr = match address {
         SocketAddr::V4(_) => (Ipv4Addr::UNSPECIFIED, 0).into(),
         SocketAddr::V6(_) => (Ipv6Addr::UNSPECIFIED, 0).into(),
@@ -144,6 +149,7 @@ async fn attempt(
     if let Some(facts) = handshake.facts_in_quic() {
         *learnt.lock().unwrap_or_else(PoisonError::into_inner) = Some(facts);
     }
+
     match shaken {
         Ok(connection) => Ok((address, connection)),
         Err(error) => Err(lost(address, target.shown, &handshake, &error)),
@@ -166,7 +172,7 @@ fn lost(address: SocketAddr, shown: &str, handshake: &Handshake, error: &Connect
         ConnectionError::VersionMismatch => {
             Lost::Final(failed("speaks no version of QUIC known here"))
         }
-        // The peer does not know the connection any more (stateless reset).
+        // A stateless reset means that the peer no longer recognises the connection.
         ConnectionError::Reset => {
             let message = format!("{shown} reset the connection in the TLS handshake");
             Lost::Final(Failure::target(Reason::TlsReset, message))

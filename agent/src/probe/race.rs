@@ -1,8 +1,8 @@
-//! Tries several addresses, and uses the first that answers (RFC 8305).
+//! Happy Eyeballs (RFC 8305): tries several addresses and uses the first that responds.
 //!
-//! The next address is tried when the last one has failed, or has not answered for a quarter of a
-//! second. Earlier attempts continue. So an address that does not answer delays a check as little
-//! as a browser.
+//! The next attempt starts when the previous one fails or has been pending for 250 ms, and earlier
+//! attempts keep running. An unresponsive address therefore delays a check no more than it would
+//! delay a browser.
 
 use super::connect::{ConnectFailure, weigh};
 use super::failure::Failure;
@@ -13,27 +13,27 @@ use hyperverge_protocol::outcome::{FailedAddress, Outcome};
 use std::future::Future;
 use std::net::SocketAddr;
 
-/// Why an attempt failed.
+/// The error from an attempt to reach one address.
 #[derive(Debug)]
 pub(super) enum Lost {
     /// Try the next address.
     Next(Failure),
-    /// The target has answered, so other addresses do not matter.
+    /// The target responded, so no other address should be tried.
     Final(Failure),
 }
 
-/// The state of the attempts. It remains if they are cancelled.
+/// The state of a set of connection attempts, which is preserved if the attempts are cancelled.
 #[derive(Debug, Default)]
 pub(super) struct Race {
-    /// The address of the newest attempt.
+    /// The address of the most recent attempt.
     newest: Option<SocketAddr>,
     worst: Option<ConnectFailure>,
-    /// The addresses that refused, or could not be reached.
+    /// Addresses that refused the connection or were unreachable.
     pub(super) failed: Vec<FailedAddress>,
 }
 
 impl Race {
-    /// Tries `addresses` in their order with `attempt`.
+    /// Runs `attempt` for each address in order, and returns the first success.
     pub(super) async fn run<T, F>(
         &mut self,
         addresses: impl IntoIterator<Item = SocketAddr>,
@@ -50,6 +50,7 @@ impl Race {
                 let attempt = attempt(address);
                 running.push(async move { (address, attempt.await) });
             }
+
             let ended = match left.peek() {
                 None => running.next().await,
                 Some(_) => match tokio::time::timeout(HEAD_START, running.next()).await {
@@ -68,15 +69,17 @@ impl Race {
         }
     }
 
-    /// Ends the attempts at the timeout. Returns the failure `struck`, or another one that says
-    /// more.
+    /// Ends the race after a timeout. Returns `timeout`, unless an earlier failure is more
+    /// informative.
     pub(super) fn end(&mut self, struck: Failure) -> ConnectFailure {
         self.note(struck, self.newest);
         self.lost()
     }
 
     fn note(&mut self, failure: Failure, address: Option<SocketAddr>) {
-        if let Some(address) = address.filter(|_| failure.outcome == Outcome::Fail) {
+        if let Some(address) = address
+            && failure.outcome == Outcome::Fail
+        {
             self.failed.push(FailedAddress::new(address.ip(), Some(failure.reason)));
         }
         self.worst = Some(weigh(self.worst.take(), ConnectFailure { failure, address }));
@@ -95,7 +98,8 @@ mod tests {
 
     const MS: Duration = Duration::from_millis(1);
 
-    /// What becomes of the address with this last number: silent, refused, final, or there after 30 ms.
+    /// Simulates an attempt. Port 1 hangs, port 2 is refused, port 3 fails fatally, and any other
+    /// port succeeds after 30 ms.
     async fn attempt(address: SocketAddr) -> Result<SocketAddr, Lost> {
         let failure = Failure::target(Reason::ConnectRefused, "no");
         match address.port() {

@@ -1,9 +1,9 @@
-//! Looks up the addresses of names, anew for every check.
+//! Resolves host names, with a fresh lookup for every check.
 //!
-//! Nothing is cached: the lookup is one of the measured phases, and a failure of the target's name
-//! servers must be noticed at once. For the same reason no two checks share a lookup
-//! ([`super::lanes`]). The host's configuration (resolv.conf and the hosts file) is read again when
-//! it changes, see [`super::own_servers`].
+//! Nothing is cached, because the lookup is a measured phase and failures of the target's name
+//! servers must be detected immediately. For the same reason, checks never share a lookup (see
+//! [`super::lanes`]). The host's `resolv.conf` and hosts file are reloaded when they change (see
+//! [`super::own_servers`]).
 
 use super::failure::Failure;
 use super::lanes::Lanes;
@@ -24,31 +24,33 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Looks up names. Tests implement it to give answers that no name server would.
+/// Resolves host names. Tests implement this trait to return results that a real name server
+/// wouldn't.
 pub trait Resolve: std::fmt::Debug + Send + Sync {
-    /// All addresses of `name`, at least one, in any order. Only `family` must be queried, but the
-    /// result may contain others.
+    /// Returns a non-empty, unordered list of the addresses of `name`. Only `family` needs to be
+    /// queried, but the result may include other families.
     fn resolve<'a>(
         &'a self,
         name: &'a str,
         family: Family,
     ) -> BoxFuture<'a, Result<Vec<IpAddr>, Failure>>;
 
-    /// Whether the name servers have answered nothing recently. Then a lookup that began at
-    /// `began_ms` (boot clock) and got no answer says nothing about its name.
+    /// Returns `true` if the name servers haven't responded to any recent query. In that case, a
+    /// timeout of the lookup that started at `started_ms` (boot clock) isn't attributed to the
+    /// target.
     fn is_silent(&self, began_ms: i64) -> bool {
         let _ = began_ms;
         false
     }
 }
 
-/// Uses the host's resolver configuration, through hickory.
+/// A hickory-based resolver that uses the host's DNS configuration.
 pub struct SystemResolver {
     resolvers: Watched<Result<Resolvers, String>>,
     last: LastAnswer,
 }
 
-/// A configuration, and the resolvers that use it.
+/// A DNS configuration and the pool of resolvers built from it.
 struct Resolvers {
     config: ResolverConfig,
     options: ResolverOpts,
@@ -56,7 +58,8 @@ struct Resolvers {
     lanes: Lanes<Families>,
 }
 
-/// One resolver for each choice of family, because hickory has the family in its configuration.
+/// One resolver per address family setting, because hickory fixes the family when a resolver is
+/// built.
 struct Families {
     any: Resolver,
     ipv4: Resolver,
@@ -70,14 +73,16 @@ impl std::fmt::Debug for SystemResolver {
 }
 
 impl SystemResolver {
-    /// Reads the host's configuration, and notes each answer in `last`. Without a configuration,
-    /// only addresses can be checked, and every name fails with `agent_fault`.
+    /// Creates a resolver from the host's configuration, recording responses in `health`.
+    ///
+    /// If there is no configuration, only IP addresses can be checked, and all lookups fail with
+    /// `agent_fault`.
     pub fn new(last: LastAnswer) -> Self {
         let files = [Path::new(RESOLV_CONF), Path::new(HOSTS)];
         Self { resolvers: Watched::new(&files, Resolvers::read), last }
     }
 
-    /// Uses the name servers in `config` instead of the host's.
+    /// Creates a resolver that uses the name servers in `config` instead of the host's.
     pub fn with_config(config: ResolverConfig, options: ResolverOpts) -> Self {
         let built = Resolvers::new(config, options);
         let resolvers = Watched::fixed(built.map_err(|error| error.to_string()), Resolvers::read);
@@ -99,14 +104,15 @@ impl Resolvers {
             ResolveHosts::Never => Hosts::default(),
             ResolveHosts::Always | ResolveHosts::Auto => Hosts::from_system().unwrap_or_default(),
         };
-        // All resolvers share the hosts file, which is read once.
+
+        // Share one copy of the hosts file, rather than having each resolver read it.
         options.use_hosts_file = ResolveHosts::Never;
         let hosts = Arc::new(hosts);
         let lanes = Lanes::new(Families::new(&config, &options, &hosts)?);
         Ok(Self { config, options, hosts, lanes })
     }
 
-    /// Looks up `name` as [`Families::look_up`] does, without sharing the lookup.
+    /// Runs [`FamilyResolvers::look_up`] on a resolver that isn't already looking up `name`.
     async fn look_up(&self, name: &str, family: Family) -> Vec<Result<LookupIp, NetError>> {
         let another = || Families::new(&self.config, &self.options, &self.hosts).ok();
         let (families, lane) = self.lanes.enter(name, another);
@@ -119,12 +125,14 @@ impl Resolvers {
         }
     }
 
-    /// The name that the host's other programs would look up. With fewer dots than `ndots`, the
-    /// search list applies, as for names of services in Kubernetes. With enough dots it does not,
-    /// because a missing target must not be found in another domain.
+    /// Returns the name to query, following the same rules as other processes on the host.
+    ///
+    /// The search list applies to names with fewer than `ndots` dots, such as Kubernetes service
+    /// names. Other names are treated as fully qualified, so that a missing target isn't found in
+    /// another domain.
     fn wanted(&self, name: &str) -> Result<Name, NetError> {
         let labels = name.strip_suffix('.').unwrap_or(name);
-        // Labels may have any bytes, because many names have an underscore.
+        // Build the name from raw labels, because many names contain underscores.
         let mut wanted = Name::from_labels(labels.split('.').map(str::as_bytes))?;
         let is_known = [RecordType::A, RecordType::AAAA].into_iter().any(|kind| {
             self.hosts.lookup_static_host(&Query::query(wanted.clone(), kind)).is_some()
@@ -134,8 +142,8 @@ impl Resolvers {
         Ok(wanted)
     }
 
-    /// Whether the servers answer a query that needs no other server, which is that for the root's
-    /// name servers. Such lookups may share an answer.
+    /// Returns `true` if the servers answer a query for the root NS records, which needs no
+    /// upstream server. Concurrent test queries may be deduplicated.
     async fn answer_at_all(&self) -> bool {
         match self.lanes.any().any.lookup(Name::root(), RecordType::NS).await {
             Ok(_) => true,
@@ -166,9 +174,11 @@ impl Families {
         })
     }
 
-    /// The result of each lookup that `family` needs. hickory reports only the first of two
-    /// failures, so both families are looked up separately. With a search list, hickory does it
-    /// together, because both must end in the same domain.
+    /// Performs the lookups needed for `family` and returns each result.
+    ///
+    /// IPv4 and IPv6 are looked up separately, because hickory reports only the first of two
+    /// failures. If the search list applies, they are looked up together so that both resolve in
+    /// the same domain.
     async fn look_up(&self, name: Name, family: Family) -> Vec<Result<LookupIp, NetError>> {
         match family {
             Family::Any if name.is_fqdn() => {
@@ -196,6 +206,7 @@ impl Resolve for SystemResolver {
                     format!("the agent's host has no usable resolver configuration: {error}");
                 Failure::unsupported(Reason::AgentFault, message)
             })?;
+
             let began_ms = clock::boot_ms();
             let lookup = resolvers.look_up(name, family);
             let found = self.last.accompany(lookup, resolvers.answer_at_all()).await;
@@ -206,6 +217,7 @@ impl Resolve for SystemResolver {
             if served && !is_answered_here(name) {
                 self.last.note();
             }
+
             let mut addresses = Vec::new();
             let mut failed = None;
             for found in found {
@@ -217,6 +229,7 @@ impl Resolve for SystemResolver {
                     Err(error) => failed = Some(tell_more(failed, judge(name, family, &error))),
                 }
             }
+
             match failed {
                 _ if !addresses.is_empty() => Ok(addresses),
                 Some(failed) if is_doubtful(failed.reason) => {
@@ -234,17 +247,18 @@ impl Resolve for SystemResolver {
     }
 }
 
-/// Whether the servers themselves may be the cause, whatever the name is.
+/// Returns `true` if the failure could be caused by the host's name servers rather than by the
+/// name.
 fn is_doubtful(reason: Reason) -> bool {
     matches!(reason, Reason::DnsServfail | Reason::DnsRefused)
 }
 
-/// Whether an answer with this code is useful.
+/// Returns `true` if the response code shows that the server is working.
 fn serves(code: ResponseCode) -> bool {
     matches!(code, ResponseCode::NoError | ResponseCode::NXDomain)
 }
 
-/// The code of an answer without records.
+/// Returns the response code if `error` represents a response without records.
 fn code(error: &NetError) -> Option<ResponseCode> {
     match error {
         NetError::Dns(DnsError::ResponseCode(code)) => Some(*code),
@@ -253,23 +267,23 @@ fn code(error: &NetError) -> Option<ResponseCode> {
     }
 }
 
-/// Whether the addresses came from the hosts file. Such records have the highest possible TTL. A
-/// server's answer with that TTL is just not counted.
+/// Returns `true` if the addresses came from the hosts file, whose records have the maximum TTL. A
+/// server response with that TTL is merely left out of health tracking.
 fn is_of_hosts_file(found: &LookupIp) -> bool {
     found.as_lookup().answers().iter().all(|record| record.ttl == MAX_TTL)
 }
 
 const MAX_TTL: u32 = 86_400;
 
-/// Whether hickory answers for `name` without a name server (RFC 6761, RFC 7686).
+/// Returns `true` if hickory resolves `name` without querying a server (RFC 6761, RFC 7686).
 fn is_answered_here(name: &str) -> bool {
     let name = name.strip_suffix('.').unwrap_or(name);
     let last = name.rsplit('.').next().unwrap_or(name);
     ["localhost", "invalid", "onion"].iter().any(|zone| last.eq_ignore_ascii_case(zone))
 }
 
-/// Chooses the failure that says more. A missing name or address says nothing if the lookup of the
-/// other family failed for another reason.
+/// Returns the more informative of two failures. A missing name or address is inconclusive if the
+/// lookup for the other address family failed for a different reason.
 fn tell_more(before: Option<Failure>, now: Failure) -> Failure {
     let weight = |failure: &Failure| match failure.reason {
         Reason::DnsNoAddress => 0,
@@ -292,7 +306,7 @@ fn no_address(name: &str, family: Family) -> Failure {
     Failure::target(Reason::DnsNoAddress, format!("{name} has no {record} record"))
 }
 
-/// The failure for an error of the resolver about `name`.
+/// Converts a resolver error for `name` to a check failure.
 fn judge(name: &str, family: Family, error: &NetError) -> Failure {
     if let Some(code) = code(error) {
         return judge_code(name, family, code);
@@ -301,7 +315,8 @@ fn judge(name: &str, family: Family, error: &NetError) -> Failure {
         NetError::Timeout => {
             Failure::target(Reason::DnsTimeout, format!("no name server answered for {name}"))
         }
-        // The resolver contacts only the host's own name servers, so the target is not to blame.
+        // The resolver only contacts the host's name servers, so an I/O error isn't a target
+        // failure.
         NetError::Io(error) => Failure::of_this_host(error).unwrap_or_else(|| unreachable(error)),
         NetError::NoConnections => unreachable(error),
         NetError::Busy => {

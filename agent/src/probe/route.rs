@@ -1,8 +1,8 @@
-//! Section `network`: finds the addresses of a destination that a check may use.
+//! Applies a monitor's `network` section to determine which addresses a check may use.
 //!
-//! All kinds use it, with TCP through [`super::dial`], otherwise through [`Route::addresses`]. All
-//! addresses of a name are checked against the policy before a family is chosen. So a name with
-//! public and internal addresses is refused for every family.
+//! TCP probes use this module through [`super::dial`], and other probes call [`Route::resolve`].
+//! Every address of a name is checked against the egress policy before filtering by family, so a
+//! name with both public and internal addresses is always rejected.
 
 use super::ProbeContext;
 use super::deadline::{Deadline, Phase};
@@ -17,43 +17,44 @@ use hyperverge_protocol::outcome::{Observation, Reason};
 use std::borrow::Cow;
 use std::net::IpAddr;
 
-/// How to find the addresses of a host: the family, and addresses to use instead of a lookup.
+/// Determines how a host is resolved: the address family, and any fixed addresses that replace a
+/// DNS lookup.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Route {
     family: Family,
     addresses: Vec<IpAddr>,
-    /// Whether it leads to the host's own proxy, for which the host's limits do not apply.
+    /// Whether this is the route to the `[egress]` proxy, which is exempt from egress restrictions.
     is_own: bool,
 }
 
 impl Route {
-    /// The route to the target of a monitor.
+    /// Creates the route to a monitor's target.
     pub fn new(options: &NetworkOptions) -> Self {
         Self { family: options.family, addresses: options.addresses.clone(), is_own: false }
     }
 
-    /// The route to another host, such as a proxy or the target of a redirect. It is always looked
-    /// up.
+    /// Returns the route for another host, such as a proxy or redirect target, which never uses
+    /// fixed addresses.
     pub fn elsewhere(&self) -> Self {
         Self { family: self.family, ..Self::default() }
     }
 
-    /// The route to the proxy of `[egress]`.
+    /// Creates the route to the agent's `[egress]` proxy.
     pub fn to_own_proxy() -> Self {
         Self { is_own: true, ..Self::default() }
     }
 
-    /// The addresses that replace a lookup.
+    /// Returns the addresses configured in place of a DNS lookup.
     pub(super) fn fixed_addresses(&self) -> &[IpAddr] {
         &self.addresses
     }
 
-    /// The addresses that this route may reach.
+    /// Returns the egress policy that applies to this route.
     pub(super) fn policy<'c>(&self, context: &'c ProbeContext) -> &'c EgressPolicy {
         if self.is_own { &context.0.everywhere } else { &context.0.egress }
     }
 
-    /// Like [`Self::addresses`], for a connection to `port`.
+    /// Like [`Self::resolve`], but also checks that connections to `port` are allowed.
     pub async fn addresses_for<'a>(
         &'a self,
         context: &ProbeContext,
@@ -67,8 +68,10 @@ impl Route {
         self.addresses(context, destination, deadline, seen).await
     }
 
-    /// The addresses to try, in order of preference and never empty. All are checked against the
-    /// policy, and only those of the wrong family are removed. A failure is one before the target.
+    /// Returns a non-empty list of the addresses to try, in order of preference.
+    ///
+    /// Every address must pass the egress policy, and only addresses of the wrong family are
+    /// filtered out. Failures are marked as having occurred before the target was reached.
     pub async fn addresses<'a>(
         &'a self,
         context: &ProbeContext,
@@ -96,13 +99,15 @@ impl Route {
                     Box::pin(lookup::timed(context.0.resolver.resolve(name, self.family)));
                 let looked_up = deadline.within(Phase::Resolve, looking).await;
                 let took = since(began);
-                // If it is known, only the name servers' time counts. A failed lookup counts
-                // completely.
+
+                // Record only the name servers' response time, if known. For a failed lookup,
+                // record the full elapsed time.
                 let theirs = match &looked_up {
                     Ok((Ok(_), theirs)) => theirs.map(|theirs| theirs.min(took)),
                     _ => None,
                 };
                 add(&mut seen.phases.resolve, theirs.unwrap_or(took));
+
                 let looked_up = looked_up.map(|(found, _)| found).map_err(|struck| {
                     let took_ms = i64::try_from(took.as_millis()).unwrap_or(i64::MAX);
                     match context.0.resolver.is_silent(clock::boot_ms() - took_ms) {
@@ -113,11 +118,13 @@ impl Route {
                 (name.as_str(), Cow::from(looked_up??))
             }
         };
+
         let looked_up = match destination {
             Destination::Name(name) if self.addresses.is_empty() => Some(name.as_str()),
             _ => None,
         };
         self.policy(context).judge_all(&all).map_err(|rule| refused(looked_up, &rule))?;
+
         let kept = self.of_family(all);
         if kept.is_empty() {
             let family = match self.family {
@@ -140,8 +147,8 @@ impl Route {
     }
 }
 
-/// The refusal of a destination. It does not show which addresses a name has in this host's
-/// network, because that is not for the author of the monitor.
+/// Returns the failure for a destination denied by the egress policy. Resolved addresses are
+/// omitted, so that a monitor's author can't learn about the agent's network.
 fn refused(looked_up: Option<&str>, rule: &AddressRule) -> Failure {
     match looked_up {
         Some(name) => refused_name(name, rule),
@@ -149,7 +156,8 @@ fn refused(looked_up: Option<&str>, rule: &AddressRule) -> Failure {
     }
 }
 
-/// The refusal of a name, see [`refused`]. Only the log has the address.
+/// Returns the failure for a name that resolves to a denied address. The address appears only in
+/// the log (see [`denied_failure`]).
 pub(super) fn refused_name(name: &str, rule: &AddressRule) -> Failure {
     tracing::debug!(name, %rule, "a check is refused by the egress policy");
     let message =
@@ -176,7 +184,7 @@ mod tests {
         vec![METADATA.parse().expect("an address")]
     }
 
-    /// Has a metadata service's address for every name.
+    /// Resolves every name to the cloud metadata address.
     #[derive(Debug)]
     struct Rebinding;
 
@@ -205,6 +213,7 @@ mod tests {
         let end = clock::monotonic() + timeout.0;
         let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut deadline = Deadline::new(end, timeout, timer);
+
         for (whose, route) in [
             ("the target", Route::default()),
             ("a proxy, a redirect or dns.server", Route::default().elsewhere()),

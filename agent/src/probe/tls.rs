@@ -1,14 +1,15 @@
-//! TLS for all kinds of checks: whom to trust, what to offer, and the facts of the handshake.
+//! TLS support for all probes: trust configuration, handshakes and certificate details.
 //!
-//! The monitor's section `tls` becomes a [`TlsClient`] when the monitor is prepared. Equal monitors
-//! share one configuration (`clients.rs`, `options.rs`). Each handshake uses its own [`Handshake`]:
-//! a small copy of the configuration with a [`Witness`], which remembers what the verifier saw, and
-//! whether the server asked for a client certificate. So a check whose handshake fails still has
-//! the facts of the certificate, over TCP and QUIC.
+//! A monitor's `tls` section is converted to a [`TlsClient`] when the monitor is prepared. Monitors
+//! with equal options share a configuration (`clients.rs`, `options.rs`). Each [`Handshake`] has a
+//! shallow copy of that configuration and a [`HandshakeRecorder`], which records the certificates
+//! seen by the verifier and whether the server requested a client certificate. Certificate details
+//! are therefore available even if the handshake fails, over both TCP and QUIC.
 //!
-//! Sessions are never resumed, because a resumed one has no certificate and no complete handshake.
+//! Sessions are never resumed, because resumption skips the certificate and part of the handshake.
 //!
-//! To explain another error, see `refusal.rs` for certificates and `alert.rs` for the protocol.
+//! Failure messages are produced by `rejection.rs` for certificate errors and `alert.rs` for
+//! protocol errors.
 
 mod alert;
 mod algorithms;
@@ -33,7 +34,7 @@ pub use handshake::{Handshake, Secured};
 pub use options::{TlsOptionsError, elsewhere};
 pub use witness::Witness;
 
-/// Protocols for ALPN, in order of preference.
+/// ALPN protocol lists, each in order of preference.
 pub mod alpn {
     /// Only HTTP/1.1.
     pub const HTTP_1: &[&str] = &["http/1.1"];

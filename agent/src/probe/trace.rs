@@ -1,8 +1,8 @@
-//! Traces the route to an address by TCP, without privileges.
+//! An unprivileged TCP traceroute.
 //!
-//! Each hop gets a connection attempt with its own time to live. With `IP_RECVERR`, the kernel puts
-//! the router's ICMP message into the error queue of that socket. The packets go to the monitor's
-//! port, so they meet the same filters as its checks.
+//! Each hop is probed by a connection attempt with a different TTL. With `IP_RECVERR`, the kernel
+//! places the router's ICMP response in that socket's error queue. Probes use the monitor's port,
+//! so they pass through the same firewall rules as its checks.
 
 use super::ProbeContext;
 use super::connect::judge_error;
@@ -23,10 +23,11 @@ use std::time::{Duration, Instant};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-/// ICMP's "time exceeded" for IPv4 and IPv6.
+/// The "time exceeded" message types for ICMP and ICMPv6, respectively.
 const TIME_EXCEEDED: (u8, u8) = (11, 3);
 
-/// Traces the route to `target`, or says why this host does not.
+/// Traces the route to `target`. Returns an error message if the host forbids or can't run the
+/// trace.
 pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnswer, String> {
     if context.0.rules.forbids_traces {
         return Err("this agent's host does not allow traces ([egress] trace)".to_owned());
@@ -37,11 +38,12 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
     if context.0.rules.checks_per_minute > 0 {
         context.judge_rate(&target.ip().to_string()).map_err(|failure| failure.message)?;
     }
+
     let replies = replies(target).await.map_err(|error| judge_error(target, &error).message)?;
     Ok(trace::answer(&replies, &context.0.egress))
 }
 
-/// Tries one hop after another, without waiting long for each. So few packets reach the target.
+/// Probes the hops in order, pausing briefly after each so that few probes reach the target.
 async fn replies(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
     let began = clock::monotonic();
     let (mut replies, mut waiting) = (Vec::<Option<Reply>>::new(), FuturesUnordered::new());
@@ -56,6 +58,7 @@ async fn replies(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
             replies.push(None);
             wait = HOP_SPACING;
         }
+
         match tokio::time::timeout(wait, waiting.next()).await {
             Ok(Some((hop, reply))) => replies[usize::from(hop)] = reply,
             Ok(None) => break,
@@ -75,8 +78,9 @@ fn attempt(target: SocketAddr, time_to_live: u8) -> io::Result<AsyncFd<Socket>> 
         socket.set_unicast_hops_v6(time_to_live.into())?;
         setsockopt(&socket, sockopt::Ipv6RecvErr, &true)?;
     }
-    // A reset replaces the last packet of the handshake, so the server's program sees no
-    // connection. MySQL blocks a host after too many that do not log in.
+
+    // Send a reset instead of the handshake's final ACK, so that the server application never sees
+    // a connection. MySQL blocks a host after too many connections that don't log in.
     socket.set_tcp_quickack(false)?;
     socket.set_linger(Some(Duration::ZERO))?;
     match socket.connect(&target.into()) {
@@ -94,10 +98,11 @@ async fn reply(socket: AsyncFd<Socket>, target: SocketAddr, sent: Instant) -> Op
         let end = (kind != exceeded).then_some(TraceEnd::Unreachable);
         return Some(Reply { from: from?, round_trip_us, end });
     }
+
     let end = match socket.take_error().ok()?.map(|error| error.kind()) {
         None if socket.peer_addr().is_ok() => TraceEnd::Connected,
         Some(io::ErrorKind::ConnectionRefused) => TraceEnd::Refused,
-        // Old kernels do not name the sender.
+        // Older kernels don't report which router sent the error.
         _ => return None,
     };
     Some(Reply { from: target.ip(), round_trip_us, end: Some(end) })

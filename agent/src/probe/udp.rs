@@ -1,4 +1,5 @@
-//! `kind: udp`: one datagram, and an answer to it. Nothing is sent twice.
+//! The UDP probe (`kind: udp`), which sends one datagram and waits for a response without
+//! retransmitting.
 
 use super::datagram::{DatagramSocket, refusal};
 use super::deadline::{Deadline, Phase, timed};
@@ -21,19 +22,19 @@ use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// A prepared monitor of this kind.
+/// A probe that sends a UDP datagram and checks the response.
 #[derive(Debug)]
 pub struct UdpProbe {
     target: Target,
     route: Route,
     question: Vec<u8>,
-    /// The data that an answer must contain. Empty accepts every answer.
+    /// Bytes that the response must contain. If empty, any response is accepted.
     wanted: Vec<u8>,
     judge: Judge,
     timeout: Span,
 }
 
-/// The expected answer: its sender, its length, and the time that it took.
+/// The sender, length and round-trip time of a matching response.
 type Answered = (SocketAddr, usize, Duration);
 
 impl Probe for UdpProbe {
@@ -69,7 +70,7 @@ impl Probe for UdpProbe {
 }
 
 impl UdpProbe {
-    /// Queries the addresses of the target until one gives the expected answer.
+    /// Queries the target's addresses until one sends the expected response.
     async fn ask(
         &self,
         context: &ProbeContext,
@@ -80,6 +81,7 @@ impl UdpProbe {
         let addresses = self.route.addresses_for(context, to, deadline, seen).await?;
         let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
         let order = order.map(|address| SocketAddr::new(address, self.target.port));
+
         let other = Mutex::new(None);
         let began = clock::monotonic();
         let mut race = Race::default();
@@ -87,12 +89,14 @@ impl UdpProbe {
         let lost = match deadline.within(Phase::Processing, racing).await {
             Ok(Ok((by, bytes, took))) => {
                 add(&mut seen.phases.processing, took);
-                (seen.address, seen.body_bytes) = (Some(by), bytes as u64);
+                seen.address = Some(by);
+                seen.body_bytes = bytes as u64;
                 return Ok(());
             }
             Ok(Err(lost)) => lost,
             Err(struck) => race.end(struck),
         };
+
         add(&mut seen.phases.processing, since(began));
         seen.address = lost.address;
         match other.into_inner().unwrap_or_else(PoisonError::into_inner) {
@@ -105,8 +109,8 @@ impl UdpProbe {
         }
     }
 
-    /// Queries one server, and waits for the expected answer. Keeps the beginning of an `other`
-    /// answer.
+    /// Queries one server and waits for the expected response. The start of any other response is
+    /// stored in `mismatch_sample`.
     async fn ask_one(
         &self,
         server: SocketAddr,
@@ -116,6 +120,7 @@ impl UdpProbe {
         let began = clock::monotonic();
         let refused = |error: std::io::Error| Lost::Next(refusal(server, &error));
         socket.socket().send(&self.question).await.map_err(refused)?;
+
         let mut buffer = vec![0; limits::UDP_ANSWER_BYTES];
         for _ in 0..limits::STRAYS {
             let arrival = socket.receive(&mut buffer).await.map_err(refused)?;
@@ -127,6 +132,7 @@ impl UdpProbe {
             let sample = answer[..answer.len().min(SAMPLE_BYTES)].to_vec();
             *other.lock().unwrap_or_else(PoisonError::into_inner) = Some(sample);
         }
+
         let message = format!("{server} sent {} answers, none as expected", limits::STRAYS);
         Err(Lost::Final(Failure::target(Reason::Of(&udp::OTHER_ANSWER), message)))
     }

@@ -1,8 +1,8 @@
-//! A TCP connection of a check, with the arrival times of its data.
+//! A TCP stream that records when data arrives.
 //!
-//! Reads use [`super::arrival`]. The connection also sums how long it waited for the peer. So a
-//! phase with several reads, such as a TLS handshake, measures only the peer's time: not the delay
-//! of reading, and not the agent's computing time.
+//! Reads use the kernel timestamps from [`super::arrival`]. The stream also accumulates the time
+//! spent waiting for the peer, so that a phase with several reads, such as a TLS handshake,
+//! excludes the agent's scheduling delays and CPU time.
 
 use super::arrival::Arrivals;
 use super::limits;
@@ -16,29 +16,31 @@ use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 
-/// The largest single read.
+/// Maximum number of bytes per read.
 const READ_BYTES: usize = 16 * 1024;
-/// Data that fits into the first segment of every connection, so that no rest is held back (Nagle).
+/// A first write of up to this size always fits in one segment, so Nagle's algorithm can't delay
+/// any of it.
 const FIRST_WRITE_BYTES: usize = 512;
 
 thread_local! {
-    /// The buffer for reads. Readers offer large buffers that are seldom filled, and each would
-    /// have to be cleared first.
+    /// Scratch buffer for reads. Using it avoids zeroing callers' buffers, which are large and
+    /// rarely filled.
     static ROOM: RefCell<Vec<u8>> = RefCell::new(vec![0; READ_BYTES]);
 }
 
-/// A stream with the arrival times of its data. A stream around another one returns the times of
-/// the inner one.
+/// A stream that records the times of its reads and writes. Wrappers delegate to the inner stream.
 pub trait Stamped: AsyncRead + AsyncWrite + Unpin {
-    /// When the last data arrived, or the end of the stream. `None` before the first read.
+    /// Returns when the latest data or EOF arrived, or `None` before the first read.
     fn arrived(&self) -> Option<Instant>;
 
-    /// When the last data was passed to the kernel. `None` before the first write. This is the time
-    /// before the call, because during the call the receiver may run first.
+    /// Returns when data was last passed to the kernel, or `None` before the first write.
+    ///
+    /// The time is taken before the system call, because the receiver may be scheduled before the
+    /// call returns.
     fn written(&self) -> Option<Instant>;
 
-    /// The total time that was spent waiting for the peer: each time from the last read or write to
-    /// the arrival of the next data.
+    /// Returns the total time spent waiting for the peer, summed from each read or write to the
+    /// next arrival of data.
     fn waited(&self) -> Duration;
 }
 
@@ -70,42 +72,41 @@ impl Stamped for Wire {
     }
 }
 
-/// The peer has sent more than any check needs.
+/// The peer exceeded the limit on bytes read from one connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("more than {} bytes came", limits::WIRE_BYTES)]
 pub struct Flood;
 
 impl Flood {
-    /// Whether `error` is this one.
+    /// Returns `true` if `error` wraps a `ReadLimitExceeded`.
     pub fn is_in(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|inner| inner.is::<Self>())
     }
 }
 
-/// The TCP connection of all probes.
+/// The TCP stream used by all probes, which records I/O timings.
 #[derive(Debug)]
 pub struct Wire {
     stream: TcpStream,
     arrivals: Arrivals,
-    /// When the last data arrived.
+    /// When the kernel last received data.
     arrived: Option<Instant>,
-    /// When the last data was passed to the kernel.
+    /// When data was last passed to the kernel.
     written: Option<Instant>,
     /// Whether Nagle's algorithm is off.
     undelayed: bool,
-    /// The last time at which the agent used this connection.
+    /// When the agent last read from or wrote to the stream.
     attended: Instant,
     /// Whether the last read found no data.
     waiting: bool,
     waited: Duration,
-    /// Number of bytes read.
     count: u64,
-    /// See [`may_be_urgent`](Self::may_be_urgent).
+    /// Whether the peer may send TCP urgent data. See [`Self::allow_urgent_data`].
     urgent: bool,
 }
 
 impl Wire {
-    /// Uses an established connection. Time stamps must have been requested before it was made.
+    /// Wraps an established connection. Kernel timestamps must have been enabled before connecting.
     pub fn new(stream: TcpStream) -> Self {
         Self {
             stream,
@@ -121,8 +122,8 @@ impl Wire {
         }
     }
 
-    /// Supports protocols whose servers mark bytes as urgent (RFC 9293, section 3.8.5), such as
-    /// Telnet and FTP. A read ends before such a mark, even if more data follows.
+    /// Enables support for protocols that send TCP urgent data (RFC 9293, section 3.8.5), such as
+    /// Telnet and FTP. A read stops at the urgent mark even if more data is available.
     pub fn may_be_urgent(self) -> Self {
         Self { urgent: true, ..self }
     }
@@ -134,8 +135,10 @@ impl Wire {
         self.waiting = false;
     }
 
-    /// The end of a stream has no time stamp. If it is found together with data, it arrived with
-    /// it. Otherwise it arrived when it was found.
+    /// Records the end of the stream, which has no kernel timestamp.
+    ///
+    /// An EOF read immediately after data is assumed to have arrived with that data. Otherwise
+    /// `read_at` is used.
     fn note_end(&mut self, found: Instant) {
         if self.waiting || self.arrived.is_none() {
             self.arrived = Some(found);
@@ -144,8 +147,8 @@ impl Wire {
         self.waiting = false;
     }
 
-    /// Call this before `bytes` are written. It turns Nagle's algorithm off, which would hold the
-    /// last segment back. Most checks write only one segment and skip the call.
+    /// Disables Nagle's algorithm if it could delay an upcoming write of `len` bytes. Most checks
+    /// write a single segment, and so avoid the system call.
     fn undelay(&mut self, bytes: usize) -> io::Result<()> {
         if !self.undelayed && (self.written.is_some() || bytes > FIRST_WRITE_BYTES) {
             self.stream.set_nodelay(true)?;
@@ -159,7 +162,7 @@ impl Wire {
         self.attended = handed_over;
     }
 
-    /// Reads once if the socket may be readable.
+    /// Attempts a single non-blocking read.
     fn try_read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let (stream, arrivals, urgent) = (&self.stream, &self.arrivals, self.urgent);
         let mut short = None;
@@ -168,8 +171,8 @@ impl Wire {
             if urgent || arrival.bytes == 0 || arrival.bytes == buffer.len() {
                 return Ok(arrival);
             }
-            // A short read has emptied the socket. This result makes the runtime wait for new data,
-            // and saves a useless call of the kernel.
+            // A short read means that the socket is drained. Return `WouldBlock` to clear its
+            // readiness and avoid a redundant system call.
             short = Some(arrival);
             Err(io::ErrorKind::WouldBlock.into())
         });
@@ -177,11 +180,13 @@ impl Wire {
             Some(arrival) => arrival,
             None => tried?,
         };
+
         match arrival.bytes {
             0 if !buffer.is_empty() => self.note_end(arrival.read),
             0 => {}
             _ => self.note(arrival.at, arrival.read),
         }
+
         self.count += arrival.bytes as u64;
         if self.count > limits::WIRE_BYTES {
             return Err(io::Error::new(io::ErrorKind::InvalidData, Flood));
@@ -202,6 +207,7 @@ impl AsyncRead for Wire {
                 return Poll::Pending;
             };
             readable?;
+
             let read = ROOM.with_borrow_mut(|room| {
                 let room = &mut room[..buffer.remaining().min(READ_BYTES)];
                 let bytes = self.try_read(room)?;
@@ -288,6 +294,7 @@ mod tests {
             let (mut stream, _) = listener.accept().await.expect("a client");
             while stream.write_all(&[0; 64 * 1024]).await.is_ok() {}
         });
+
         let mut wire = Wire::new(TcpStream::connect(address).await.expect("a connection"));
         let (mut room, mut count) = (vec![0; 64 * 1024], 0);
         let error = loop {

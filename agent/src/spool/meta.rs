@@ -1,4 +1,4 @@
-//! `meta.json`: what must be known even if all segments are lost.
+//! The spool's `meta.json` file.
 
 use crate::{durable, limits};
 use hyperverge_agent_core::Lane;
@@ -6,28 +6,28 @@ use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// One lane's counters.
+/// The sequence counters for one lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct LaneMeta {
-    /// The next number is at least this.
+    /// Lower bound for the next sequence number.
     pub(super) next: u64,
     /// All batches below this number are acknowledged.
     pub(super) acknowledged_below: u64,
 }
 
-/// See the documentation of this module.
+/// Spool state that must survive even if all segment files are lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Meta {
     pub(super) live: LaneMeta,
     pub(super) backlog: LaneMeta,
     pub(super) complete_through_ms: Option<i64>,
-    /// The newest segment that ever existed, or 0. If it is missing, unknown numbers may have been
-    /// used.
+    /// ID of the latest segment ever created, or 0. If that segment is missing, it is unknown which
+    /// sequence numbers have been used.
     pub(super) last_segment: u64,
 }
 
 impl Meta {
-    /// The data for a new key.
+    /// Returns the initial metadata for a new agent key.
     pub(super) fn fresh() -> Self {
         let lane = LaneMeta { next: 1, acknowledged_below: 1 };
         Self { live: lane, backlog: lane, complete_through_ms: None, last_segment: 0 }
@@ -44,8 +44,8 @@ impl Meta {
         dir.join("meta.json")
     }
 
-    /// Loads the file. Returns `None` if it is absent or unreadable, and then the numbers are
-    /// unknown.
+    /// Loads the metadata. Returns `None` if the file is missing or invalid, in which case the
+    /// sequence numbers are unknown.
     pub(super) fn load(dir: &Path) -> io::Result<Option<Self>> {
         let bytes = durable::read(&Self::path(dir), limits::SMALL_FILE_BYTES)?;
         Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()))

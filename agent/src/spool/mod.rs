@@ -1,9 +1,10 @@
-//! The spool: keeps every batch on disk, from before it is sent until the control plane has stored
-//! it.
+//! The spool, which keeps each batch on disk from before it is sent until the control plane
+//! acknowledges it.
 //!
-//! `hyperverge_agent_core::spool` decides about numbers, lanes, and what a full spool drops. This
-//! module handles the files. One thread accesses them, and [`Spool`] sends it commands. [`record`]
-//! has the file format, [`recover`] reads the files at the start, and [`writer`] is the thread.
+//! `hyperverge_agent_core::spool` assigns sequence numbers and lanes, and decides what to drop when
+//! the spool is full. This module performs the file I/O on a dedicated thread, which is controlled
+//! through a [`Spool`] handle. [`record`] defines the file format, [`recover`] reads the files at
+//! startup, and [`writer`] implements the thread.
 
 mod meta;
 mod record;
@@ -31,7 +32,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tracing::info;
 use writer::{Command, Surroundings, Writer};
 
-/// Why the spool cannot be opened.
+/// An error that occurred while opening the spool.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot open the spool in {dir}")]
 pub struct SpoolError {
@@ -39,12 +40,12 @@ pub struct SpoolError {
     source: io::Error,
 }
 
-/// Drafts of batches to seal.
+/// A request to number, sign and persist draft batches.
 #[derive(Debug)]
 pub struct SealRequest {
     pub drafts: VecDeque<Draft>,
     pub set_version: u64,
-    /// Control-plane time. `None` while undated.
+    /// Current control plane time, or `None` if the clock offset isn't known yet.
     pub now_ms: Option<i64>,
 }
 
@@ -55,7 +56,7 @@ pub struct SealReport {
     pub missed: Vec<Missed>,
 }
 
-/// A batch that the control plane has stored.
+/// The control plane's acknowledgement that it has stored a batch.
 #[derive(Debug, Clone, Copy)]
 pub struct Acknowledged {
     pub lane: Lane,
@@ -65,16 +66,16 @@ pub struct Acknowledged {
     pub refused: u32,
 }
 
-/// What changed when the numbers were compared with those of the control plane.
+/// The changes made to align the spool's sequence numbers with the control plane's.
 #[derive(Debug, Default)]
 pub struct Reconciliation {
-    /// Lanes that continue at another number.
+    /// Lanes that skipped ahead, each with its new next sequence number.
     pub begin: Vec<(Lane, u64)>,
-    /// Empty batches that replace lost ones.
+    /// Empty batches that were created to replace lost batches.
     pub filled: Vec<(Lane, u64)>,
 }
 
-/// The next number of each lane. All lower numbers are sealed.
+/// The next sequence number in each lane. All lower numbers have been sealed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Numbers {
     pub live: u64,
@@ -82,7 +83,7 @@ pub struct Numbers {
 }
 
 impl Numbers {
-    /// The number of one lane.
+    /// Returns the next sequence number in `lane`.
     pub fn of(&self, lane: Lane) -> u64 {
         match lane {
             Lane::Live => self.live,
@@ -91,7 +92,7 @@ impl Numbers {
     }
 }
 
-/// A handle to the spool's thread. It is cheap to clone.
+/// A handle to the spool's writer thread. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Spool {
     commands: mpsc::Sender<Command>,
@@ -99,7 +100,7 @@ pub struct Spool {
     session: Arc<AtomicBool>,
 }
 
-/// What the spool had on disk.
+/// The state recovered from disk when the spool is opened.
 #[derive(Debug)]
 pub struct Found {
     pub resume: Resume,
@@ -112,7 +113,7 @@ fn directory(state_dir: &Path) -> PathBuf {
     state_dir.join("spool")
 }
 
-/// Creates the spool for a new key. An existing spool stays as it is.
+/// Creates the spool for a new agent key. An existing spool is left unchanged.
 pub fn create(state_dir: &Path) -> Result<(), SpoolError> {
     let dir = directory(state_dir);
     let error = |source| SpoolError { dir: dir.clone(), source };
@@ -135,6 +136,7 @@ impl Spool {
         let dir = directory(state_dir);
         let error = |source| SpoolError { dir: dir.clone(), source };
         durable::private_dir(&dir).map_err(error)?;
+
         let recovered = recover::recover(&dir, spool_limits).map_err(error)?;
         metrics.spool.corrupt_records_total.inc_by(recovered.corrupt as u64);
         info!(
@@ -143,6 +145,7 @@ impl Spool {
             numbers_known = recovered.numbers_known,
             "spool opened"
         );
+
         let next = |lane| recovered.spool.next_number(lane);
         let found = Found {
             numbers: Numbers { live: next(Lane::Live), backlog: next(Lane::Backlog) },
@@ -150,6 +153,7 @@ impl Spool {
             live: recovered.spool.waiting(Lane::Live).collect(),
             backlog: recovered.spool.waiting(Lane::Backlog).collect(),
         };
+
         let session = Arc::new(AtomicBool::new(false));
         let (numbers_tx, numbers) = watch::channel(Numbers::default());
         let (commands, receiver) = mpsc::channel(limits::SPOOL_QUEUE);
@@ -166,11 +170,12 @@ impl Spool {
             .name("spool".to_owned())
             .spawn(move || writer.run(receiver))
             .map_err(error)?;
+
         Ok((Self { commands, numbers, session }, found))
     }
 
-    /// Starts to seal. Returns the request if the thread is too busy, so that it can be tried
-    /// again, or gone.
+    /// Queues `request` for sealing. If the writer is busy or has stopped, the request is handed
+    /// back so that it can be retried.
     pub fn seal(&self, request: SealRequest) -> Result<oneshot::Receiver<SealReport>, SealRequest> {
         let (reply, answer) = oneshot::channel();
         match self.commands.try_send(Command::Seal(request, reply)) {
@@ -182,21 +187,21 @@ impl Spool {
         }
     }
 
-    /// The control plane has stored a batch.
+    /// Marks a batch as stored by the control plane.
     pub async fn acknowledged(&self, acknowledged: Acknowledged) {
-        // If the thread is gone, the next start sends the batch again, and it is acknowledged
-        // again.
+        // It is safe to lose this if the writer has stopped, because the batch is resent and
+        // acknowledged again after a restart.
         let _gone = self.commands.send(Command::Acknowledged(acknowledged)).await;
     }
 
-    /// Reads the envelope of a waiting batch.
+    /// Reads the envelope of an unacknowledged batch.
     pub async fn read(&self, lane: Lane, number: u64) -> Option<Bytes> {
         let (reply, answer) = oneshot::channel();
         self.commands.send(Command::Read(lane, number, reply)).await.ok()?;
         answer.await.ok().flatten()
     }
 
-    /// Adapts the numbers to those that the control plane expects.
+    /// Aligns the spool's sequence numbers with those the control plane expects.
     pub async fn reconcile(&self, live: Option<u64>, backlog: Option<u64>) -> Reconciliation {
         let (reply, answer) = oneshot::channel();
         let command = Command::Reconcile { live, backlog, reply };
@@ -206,18 +211,17 @@ impl Spool {
         answer.await.unwrap_or_default()
     }
 
-    /// Watches the numbers as batches are sealed.
+    /// Returns a receiver for the next sequence numbers, which advance as batches are sealed.
     pub fn numbers(&self) -> watch::Receiver<Numbers> {
         self.numbers.clone()
     }
 
-    /// Tells the spool whether a session is established, which decides about the lane of new
-    /// batches.
+    /// Sets whether a session is established, which determines the lane for new batches.
     pub fn set_session(&self, established: bool) {
         self.session.store(established, Ordering::Relaxed);
     }
 
-    /// Writes the meta file and ends the thread.
+    /// Saves the metadata and stops the writer thread.
     pub async fn shut_down(&self) {
         let (reply, answer) = oneshot::channel();
         if self.commands.send(Command::Shutdown(reply)).await.is_ok() {

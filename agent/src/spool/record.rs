@@ -15,13 +15,13 @@ use crate::limits::RECORD_BYTES;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use hyperverge_agent_core::Lane;
 
-/// The first bytes of every segment.
+/// The magic bytes at the start of every segment file.
 pub(super) const FILE_HEAD: &[u8; 16] = b"hyperverge-spl1\n";
 const MARKER: &[u8; 4] = b"HVR1";
 const HEAD_BYTES: usize = 12;
 const BODY_HEAD_BYTES: usize = 1 + 8 + 4 + 8 + 8 + 1 + 8;
 
-/// One sealed batch, and what must be known without decoding it.
+/// A sealed batch, with metadata that can be read without decoding the batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Record {
     pub(super) lane: Lane,
@@ -30,14 +30,14 @@ pub(super) struct Record {
     pub(super) sealed_ms: i64,
     pub(super) max_due_ms: i64,
     pub(super) complete_through_ms: Option<i64>,
-    /// The envelope as it is sent.
+    /// The signed envelope, exactly as it is sent to the control plane.
     pub(super) envelope: Bytes,
 }
 
-/// Why a record cannot be read.
+/// The reason a record can't be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Damage {
-    /// The file ends within the record, or there is no marker.
+    /// The file ends in the middle of the record, or the record marker is missing.
     Torn,
     Corrupt,
 }
@@ -57,16 +57,18 @@ impl Record {
         out.put_u8(u8::from(self.complete_through_ms.is_some()));
         out.put_i64(self.complete_through_ms.unwrap_or_default());
         out.put_slice(&self.envelope);
+
         let crc = crc32fast::hash(&out[HEAD_BYTES..]);
         out[8..HEAD_BYTES].copy_from_slice(&crc.to_be_bytes());
         out.freeze()
     }
 
-    /// Reads the record at the beginning of `bytes`. Also returns its length.
+    /// Decodes the record at the start of `bytes`, returning it with its encoded length.
     fn decode(bytes: &Bytes) -> Result<(Self, usize), Damage> {
         if bytes.len() < HEAD_BYTES || !bytes.starts_with(MARKER) {
             return Err(Damage::Torn);
         }
+
         let mut head = &bytes[4..HEAD_BYTES];
         let (length, crc) = (head.get_u32() as usize, head.get_u32());
         if !(BODY_HEAD_BYTES..=RECORD_BYTES).contains(&length) {
@@ -75,10 +77,12 @@ impl Record {
         if bytes.len() < HEAD_BYTES + length {
             return Err(Damage::Torn);
         }
+
         let mut body = bytes.slice(HEAD_BYTES..HEAD_BYTES + length);
         if crc32fast::hash(&body) != crc {
             return Err(Damage::Corrupt);
         }
+
         let lane = Lane::from_wire(i32::from(body.get_u8())).ok_or(Damage::Corrupt)?;
         let (number, rows) = (body.get_u64(), body.get_u32());
         let (sealed_ms, max_due_ms) = (body.get_i64(), body.get_i64());
@@ -96,28 +100,29 @@ impl Record {
         Ok((record, HEAD_BYTES + length))
     }
 
-    /// Reads `bytes` as exactly one record. Returns `None` if it is damaged.
+    /// Decodes `bytes` as exactly one record. Returns `None` if the record is corrupt.
     pub(super) fn decode_one(bytes: &Bytes) -> Option<Self> {
         Self::decode(bytes).ok().filter(|(_, length)| *length == bytes.len()).map(|(r, _)| r)
     }
 }
 
-/// The content of a segment file.
+/// The parsed contents of a segment file.
 #[derive(Debug, Default)]
 pub(super) struct Segment {
-    /// Offset and length in the file, and the record.
+    /// Each valid record, preceded by its offset and length in the file.
     pub(super) records: Vec<(u64, u64, Record)>,
-    /// Number of damaged places.
+    /// Number of corrupt byte ranges that were skipped.
     pub(super) corrupt: usize,
-    /// Where the last valid record ends.
+    /// Offset of the end of the last valid record.
     pub(super) whole_bytes: u64,
 }
 
-/// Reads a segment file's content.
+/// Parses a segment file, skipping corrupt records.
 pub(super) fn read_segment(file: &Bytes) -> Segment {
     let mut segment = Segment::default();
     let mut at = if file.starts_with(FILE_HEAD) { FILE_HEAD.len() } else { 0 };
     segment.whole_bytes = at as u64;
+
     let mut skipping = false;
     while at < file.len() {
         match Record::decode(&file.slice(at..)) {
@@ -133,8 +138,9 @@ pub(super) fn read_segment(file: &Bytes) -> Segment {
             }
         }
     }
-    // Invalid bytes at the end are an interrupted write. Only a complete record with a wrong
-    // checksum counts as damage.
+
+    // Invalid trailing bytes come from an interrupted write. They only count as corruption if they
+    // form a complete record with a bad checksum.
     let tail = file.slice(segment.whole_bytes as usize..);
     segment.corrupt += usize::from(Record::decode(&tail) == Err(Damage::Corrupt));
     segment

@@ -1,9 +1,11 @@
-//! Reads the spool when the agent starts.
+//! Recovers the spool's state from disk at startup.
 //!
-//! Unacknowledged batches wait again. Each lane continues after the highest number in the segments
-//! or in `meta.json`. If the spool was deleted but the key was not, the numbers are unknown. Then
-//! nothing is sealed until the control plane has sent them: a second batch with a used number would
-//! look like a forged agent.
+//! Unacknowledged batches are queued again, and each lane resumes after the highest sequence number
+//! in the segments or `meta.json`.
+//!
+//! If the spool was deleted but the key was kept, the sequence numbers are unknown. Nothing is then
+//! sealed until the control plane provides them, because reusing a number would look like
+//! impersonation of the agent.
 
 use super::meta::Meta;
 use super::record::{self, Record};
@@ -20,15 +22,15 @@ use std::path::{Path, PathBuf};
 use tracing::warn;
 use uuid::Uuid;
 
-/// The content of the spool.
+/// The spool state reconstructed from disk.
 #[derive(Debug)]
 pub(super) struct Recovered {
     pub(super) spool: Spool,
     pub(super) resume: Resume,
     pub(super) numbers_known: bool,
-    /// Number of damaged records.
+    /// Number of corrupt records that were skipped.
     pub(super) corrupt: usize,
-    /// The newest segment that ever existed.
+    /// ID of the latest segment ever created.
     pub(super) last_segment: u64,
 }
 
@@ -36,12 +38,13 @@ pub(super) fn segment_path(dir: &Path, id: u64) -> PathBuf {
     dir.join(format!("{id:016x}.seg"))
 }
 
-/// Reads all segments in `dir`, and removes the rest of interrupted writes.
+/// Reads all segments in `dir`, truncating any partially written records.
 pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<Recovered> {
     let meta = Meta::load(dir)?;
     let known = meta.clone().unwrap_or_else(Meta::fresh);
     let mut spool = Spool::new(limits, known.live.next, known.backlog.next);
     spool.handle_complete_through(known.complete_through_ms, i64::MAX);
+
     let mut corrupt = 0;
     let mut last_found = 0;
     let mut rows_beyond: Vec<Record> = Vec::new();
@@ -54,13 +57,14 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<Recovered> 
             let acknowledged = record.number < known.lane(record.lane).acknowledged_below;
             let sealed = place(&record, id, offset, bytes);
             spool.handle_sealed(sealed, acknowledged);
-            // The meta file covers older batches.
+            // Older batches are already reflected in `meta.json`.
             if record.number >= known.lane(record.lane).next {
                 let through = record.complete_through_ms;
                 spool.handle_complete_through(through, record.sealed_ms);
             }
-            // `complete_through` only grows, so rows before it are no longer needed. If the clock
-            // was set back, their slots are over or come again.
+
+            // Keep only records with rows after `complete_through`, which never decreases. If the
+            // clock was set back, the slots of earlier rows have either passed or will run again.
             let through = spool.complete_through_ms().unwrap_or(i64::MIN);
             rows_beyond.retain(|earlier| earlier.max_due_ms > through);
             if record.max_due_ms > through {
@@ -68,6 +72,7 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<Recovered> 
             }
         }
     }
+
     let resume = resume(&spool, &rows_beyond);
     let nothing_ever = known.last_segment == 0 && last_found == 0;
     let numbers_known = meta.is_some() && (nothing_ever || last_found >= known.last_segment.max(1));
@@ -75,7 +80,7 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<Recovered> 
     Ok(Recovered { spool, resume, numbers_known, corrupt, last_segment })
 }
 
-/// Tells the schedule which slots are done.
+/// Builds the scheduler's resume state, which identifies the slots that already have results.
 fn resume(spool: &Spool, rows_beyond: &[Record]) -> Resume {
     let through = spool.complete_through_ms();
     let mut resume = Resume { complete_through_ms: through, ..Resume::default() };
@@ -84,7 +89,7 @@ fn resume(spool: &Spool, rows_beyond: &[Record]) -> Resume {
         if batch.undated {
             continue;
         }
-        // A confirmation check has no slot.
+        // Skip confirmation checks, which don't occupy a slot.
         for row in batch.rows.iter().filter(|row| row.burst_id.is_empty()) {
             if Some(row.due_us / 1_000) > through
                 && let Ok(monitor) = Uuid::from_slice(&row.monitor_id)
@@ -96,7 +101,7 @@ fn resume(spool: &Spool, rows_beyond: &[Record]) -> Resume {
     resume
 }
 
-/// Decodes the batch in an envelope. The agent made it itself, so it is not verified again.
+/// Decodes the batch in an envelope. The signature isn't verified, because the agent created it.
 pub(super) fn batch_of(envelope: &Bytes) -> Option<ResultBatch> {
     let envelope = Envelope::decode(envelope.clone()).ok()?;
     ResultBatch::decode(envelope.payload).ok()
@@ -132,6 +137,7 @@ fn read(dir: &Path, id: u64) -> io::Result<record::Segment> {
     let most = hyperverge_agent_core::limits::SEGMENT_BYTES + limits::RECORD_BYTES as u64;
     let bytes: Bytes = crate::durable::read(&path, most * 2)?.unwrap_or_default().into();
     let segment = record::read_segment(&bytes);
+
     let torn = bytes.len() as u64 - segment.whole_bytes;
     if segment.corrupt > 0 {
         warn!(
@@ -140,6 +146,7 @@ fn read(dir: &Path, id: u64) -> io::Result<record::Segment> {
             "spool records are damaged and were skipped"
         );
     }
+
     if torn > 0 {
         warn!(
             segment = id,
@@ -153,7 +160,7 @@ fn read(dir: &Path, id: u64) -> io::Result<record::Segment> {
     Ok(segment)
 }
 
-/// Number of waiting batches, for the log.
+/// Returns the number of unacknowledged batches in all lanes, for logging.
 pub(super) fn waiting(spool: &Spool) -> usize {
     Lane::ALL.into_iter().map(|lane| spool.waiting_count(lane)).sum()
 }

@@ -1,6 +1,7 @@
-//! The tests of the agent through its public interface and its program.
+//! Integration tests for the agent's library and binary.
 //!
-//! They are one program, because each further program is linked again after every change.
+//! They are built as a single test binary, because each additional binary must be relinked after
+//! every change.
 
 mod link;
 mod probe;

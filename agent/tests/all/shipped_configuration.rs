@@ -1,11 +1,12 @@
-//! The packaged `agent.toml`, in which every key stands commented with its default.
+//! Tests the packaged `agent.toml`, which lists every key, commented out, with its default value.
 
 use hyperverge_agent::config::Config;
 use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const SHIPPED: &str = include_str!("../../../packaging/config/agent.toml");
-/// The files of formats 1 to 4. Installations have them, with changes of their own.
+/// The configuration files released with formats 1 to 4. Existing installations use edited copies
+/// of these.
 const RELEASED: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/agent.toml"),
     include_str!("../../../testing/scenarios/released/format-2/agent.toml"),
@@ -13,7 +14,8 @@ const RELEASED: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/format-4/agent.toml"),
 ];
 
-/// The file with each `#key = value` set; prose has a blank after its `#`.
+/// Uncomments every `#key = value` line. Prose comments are left alone, because they have a space
+/// after the `#`.
 fn with_every_key_set(file: &str) -> String {
     file.lines().map(|line| uncommented(line).unwrap_or(line)).collect::<Vec<_>>().join("\n")
 }

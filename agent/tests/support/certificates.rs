@@ -11,7 +11,7 @@ use tokio_rustls::TlsAcceptor;
 
 pub(crate) const ALGORITHM: &SignatureAlgorithm = &rcgen::PKCS_ECDSA_P256_SHA256;
 
-/// A certificate authority of a test's own.
+/// A certificate authority generated for one test.
 pub(crate) struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
@@ -31,13 +31,13 @@ impl Authority {
         self.0.pem().into_bytes()
     }
 
-    /// Of a server with a good certificate for `names`, inside QUIC.
+    /// Returns a QUIC server's TLS configuration, with a valid certificate for `names`.
     pub(crate) fn quic_config(&self, names: &[&str]) -> ServerConfig {
         let (certificate, key) = self.issued(params(names));
         quic_config(certificate, &key)
     }
 
-    /// Serves a good certificate for `names`.
+    /// Returns a TLS acceptor with a valid certificate for `names`.
     pub(crate) fn acceptor(&self, names: &[&str]) -> TlsAcceptor {
         self.acceptor_of(params(names))
     }
@@ -69,7 +69,7 @@ pub(crate) fn params(names: &[&str]) -> CertificateParams {
     params
 }
 
-/// Also the certificate in PEM form.
+/// Returns a TLS acceptor with a self-signed certificate, and that certificate in PEM format.
 pub(crate) fn self_signed(mut params: CertificateParams, is_ca: bool) -> (TlsAcceptor, String) {
     if is_ca {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -84,7 +84,7 @@ pub(crate) fn self_signed_der(params: CertificateParams) -> (CertificateDer<'sta
     (params.self_signed(&key).expect("a certificate").der().clone(), key)
 }
 
-/// Of a server that shows `certificate` inside QUIC.
+/// Returns the TLS configuration for a QUIC server that presents `certificate`.
 pub(crate) fn quic_config(certificate: CertificateDer<'static>, key: &KeyPair) -> ServerConfig {
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
     let provider = Arc::new(rustls::crypto::ring::default_provider());

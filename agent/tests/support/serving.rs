@@ -1,4 +1,4 @@
-//! Servers that do exactly what a test says, and monitors of them.
+//! Scriptable mock servers, and helpers for running checks against them.
 
 use futures_util::future::BoxFuture;
 use hyperverge_agent::probe::failure::Failure;
@@ -17,7 +17,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
-/// A server that lives as long as the test holds it.
+/// A mock TCP server that stops when dropped.
 pub(crate) struct Server {
     pub(crate) address: SocketAddr,
     task: JoinHandle<()>,
@@ -30,7 +30,7 @@ impl Drop for Server {
 }
 
 impl Server {
-    /// Hands every connection to `serve`.
+    /// Starts a server that passes each connection to `serve`.
     pub(crate) async fn raw<F, Fut>(serve: F) -> Self
     where
         F: Fn(TcpStream) -> Fut + Send + Sync + 'static,
@@ -46,7 +46,8 @@ impl Server {
         Self { address, task }
     }
 
-    /// Answers every request with what `answer` makes of its text, then closes.
+    /// Starts an HTTP server that passes each raw request to `handler`, sends the result and closes
+    /// the connection.
     pub(crate) async fn answering<F>(answer: F) -> Self
     where
         F: Fn(&str) -> Vec<u8> + Send + Sync + 'static,
@@ -56,26 +57,26 @@ impl Server {
             let answer = Arc::clone(&answer);
             async move {
                 let request = read_request(&mut stream).await;
-                // The client may be gone already; that is its business.
+                // Ignore errors, because the client may already have disconnected.
                 drop(stream.write_all(&answer(&request)).await);
             }
         })
         .await
     }
 
-    /// Answers every request with `text`.
+    /// Starts an HTTP server that sends the same `response` for every request.
     pub(crate) async fn saying(text: impl Into<Vec<u8>>) -> Self {
         let text = text.into();
         Self::answering(move |_| text.clone()).await
     }
 
-    /// Its address as a URL with `path`.
+    /// Returns the URL of `path` on this server.
     pub(crate) fn url(&self, path: &str) -> String {
         format!("http://{}{path}", self.address)
     }
 }
 
-/// Reads one request: its head, and the body that the head announces.
+/// Reads one HTTP request, including the body if it has a `Content-Length`.
 pub(crate) async fn read_request(stream: &mut TcpStream) -> String {
     let mut text = Vec::new();
     let mut buffer = [0; 4096];
@@ -95,7 +96,7 @@ pub(crate) async fn read_request(stream: &mut TcpStream) -> String {
     }
 }
 
-/// A header of a request's text.
+/// Returns the value of the header `name` in a raw request.
 pub(crate) fn header(request: &str, name: &str) -> Option<String> {
     request.lines().skip(1).take_while(|line| !line.is_empty()).find_map(|line| {
         let (key, value) = line.split_once(':')?;
@@ -103,23 +104,24 @@ pub(crate) fn header(request: &str, name: &str) -> Option<String> {
     })
 }
 
-/// An answer with a length.
+/// Builds an HTTP/1.1 response with a `Content-Length` header.
 pub(crate) fn answer(status: &str, headers: &str, body: &str) -> Vec<u8> {
     format!("HTTP/1.1 {status}\r\n{headers}Content-Length: {}\r\n\r\n{body}", body.len())
         .into_bytes()
 }
 
-/// A plain success.
+/// Builds a `200 OK` response.
 pub(crate) fn ok(body: &str) -> Vec<u8> {
     answer("200 OK", "", body)
 }
 
-/// A redirect to `location`.
+/// Builds a response that redirects to `location`.
 pub(crate) fn redirect(status: u16, location: &str) -> Vec<u8> {
     answer(&format!("{status} Moved"), &format!("Location: {location}\r\n"), "")
 }
 
-/// Answers from a table; each name's answers in turn, the last for ever.
+/// A resolver backed by a table. Each lookup of a name returns its next address list, and the last
+/// list repeats indefinitely.
 #[derive(Debug, Default)]
 pub(crate) struct Names(Mutex<BTreeMap<String, Vec<Vec<IpAddr>>>>);
 
@@ -153,7 +155,7 @@ pub(crate) fn egress(allow: &[&str]) -> EgressPolicy {
     EgressPolicy { allow: allow.iter().map(|text| text.parse().expect("a network")).collect() }
 }
 
-/// May reach loopback; knows no names.
+/// Returns a context that allows loopback addresses and fails every DNS lookup.
 pub(crate) fn context() -> ProbeContext {
     context_with(ProbeSettings { resolver: Some(Names::of(&[])), ..loopback() })
 }
@@ -174,7 +176,7 @@ pub(crate) fn check_id() -> CheckId<'static> {
     CheckId { monitor_name: "shop", region: "eu-west", slot: 42, trace: None }
 }
 
-/// A monitor of `target` with `more` laid over it.
+/// Builds a monitor for `target`, with the top-level fields in `overrides` replacing the defaults.
 pub(crate) fn monitor(target: &str, more: Value) -> MonitorSpec {
     let mut spec = json!({ "name": "shop", "target": target, "timeout": "5s" });
     for (key, value) in more.as_object().expect("an object") {
@@ -189,7 +191,7 @@ pub(crate) async fn check(target: &str, more: Value) -> Observation {
     probe::run(&context(), &monitor(target, more), &check_id()).await
 }
 
-/// Asserts how a check ended, showing all of it when it did not.
+/// Asserts a check's outcome and reason, printing the whole observation on a mismatch.
 #[track_caller]
 pub(crate) fn ended(seen: &Observation, outcome: Outcome, reason: Option<Reason>) {
     assert_eq!((seen.outcome, seen.reason), (outcome, reason), "{seen:?}");
@@ -202,7 +204,7 @@ pub(crate) fn failed(seen: &Observation, reason: Reason) {
     ended(seen, Outcome::Fail, Some(reason));
 }
 
-/// The public authorities and those in `pem`.
+/// Returns the public root CAs plus the certificates in `pem`.
 pub(crate) fn trusted(pem: &[u8]) -> Roots {
     Roots::default().with_pem(pem).expect("certificates")
 }

@@ -1,8 +1,7 @@
-//! The whole engine, asked for several times what its threads can do.
+//! Tests the engine under several times more load than its threads can handle.
 //!
-//! What cannot be done is shed before it starts, evenly, and every slot is
-//! accounted for. What was started is as true as ever: a healthy target is
-//! healthy, and its times are its own.
+//! Excess checks must be shed evenly before they start, and every slot must be accounted for.
+//! Checks that do run must still report correct outcomes and timings.
 
 use hyperverge_agent::assignments::store::Life;
 use hyperverge_agent::assignments::{HeldAssignment, HeldSet};
@@ -30,15 +29,15 @@ use uuid::Uuid;
 
 const MONITORS: u128 = 600;
 const INTERVAL_MS: i64 = 300;
-/// Turns that every monitor has on average before it is enough.
+/// Average number of checks per monitor to run before the test stops.
 const TURNS: usize = 4;
-/// What each check computes beside asking, so that a thread can make a few
-/// hundred a second at most, of 2,000 that are due.
+/// CPU time added to each check. This limits a thread to a few hundred of the 2,000 checks due per
+/// second.
 const WORK: Duration = Duration::from_millis(2);
-/// How long the target takes to answer.
+/// Time that the target takes to respond.
 const ANSWERS_AFTER: Duration = Duration::from_millis(20);
 
-/// The real probe, with more to compute; keeps what it saw.
+/// Wraps the real prober to add CPU load and record each observation.
 struct Laborious {
     context: ProbeContext,
     seen: Mutex<Vec<(String, Observation)>>,
@@ -62,7 +61,7 @@ impl Prober for Laborious {
     }
 }
 
-/// Answers each connection on a thread of its own, [`ANSWERS_AFTER`] it was asked.
+/// Starts a server that responds after [`RESPONSE_DELAY`], using one thread per connection.
 fn target() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("bound");
@@ -72,7 +71,7 @@ fn target() -> SocketAddr {
                 let asked = stream.read(&mut [0; 4096]);
                 delay(ANSWERS_AFTER);
                 if asked.is_ok() {
-                    // The agent stops at some moment, with checks under way.
+                    // Ignore errors, because the agent stops while checks are still in flight.
                     drop(stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"));
                 }
             });
@@ -86,7 +85,8 @@ fn delay(time: Duration) {
     std::thread::sleep(time);
 }
 
-/// Slot 0 of every monitor is due within an interval of `from_ms`.
+/// Builds an assignment set in which each monitor's first slot is due within one interval of
+/// `start_ms`.
 fn set(address: SocketAddr, from_ms: i64) -> HeldSet {
     let assignments = (0..MONITORS).map(|index| {
         let spec = format!(r#"{{"name": "m{index}", "target": "http://{address}/"}}"#);
@@ -114,7 +114,7 @@ fn anchor(monitor: u128) -> i64 {
     i64::try_from(monitor).expect("small") % INTERVAL_MS
 }
 
-/// What one engine did that was asked for more than it can.
+/// The results of running an overloaded engine.
 struct Overloaded {
     seen: Vec<(String, Observation)>,
     most_in_flight: i64,
@@ -123,7 +123,8 @@ struct Overloaded {
 }
 
 impl Overloaded {
-    /// Until every monitor had its turn several times, whatever this machine can do.
+    /// Runs the engine until each monitor has been checked several times, however slow the machine
+    /// is.
     async fn run() -> Self {
         let state = tempfile::tempdir().expect("a directory");
         spool::create(state.path()).expect("made");
@@ -134,6 +135,7 @@ impl Overloaded {
         let (spool, found) =
             Spool::open(state.path(), limits, key.into(), boot_id, metrics.clone())
                 .expect("a spool");
+
         let mut settings = ProbeSettings::default();
         settings.egress.allow = vec!["127.0.0.0/8".parse().expect("a network")];
         let prober = Arc::new(Laborious {
@@ -149,6 +151,7 @@ impl Overloaded {
             status: Arc::new(Status::default()),
             caps: Caps { in_flight: 2_000, per_target: 2_000 },
         };
+
         let (inputs, received) = mpsc::channel(8);
         let engine = tokio::spawn(Engine::new(around, prober.clone()).run(received));
         let (from_ms, boot_us) = (1_000_000_000_000, clock::boot_us());
@@ -156,16 +159,19 @@ impl Overloaded {
         inputs.send(sample).await.expect("the engine");
         let life = Life::begin(1, boot_id, clock::boot_ms());
         inputs.send(Input::Set(Arc::new(set(target(), from_ms)), life)).await.expect("the engine");
+
         let wanted = TURNS * usize::try_from(MONITORS).expect("small");
         let mut most_in_flight = 0;
         while prober.seen.lock().expect("the notes").len() < wanted {
             tokio::time::sleep(Duration::from_millis(20)).await;
             most_in_flight = most_in_flight.max(metrics.probes_in_flight.get());
         }
+
         let (done, stopped) = oneshot::channel();
         inputs.send(Input::Stop(done)).await.expect("the engine");
         stopped.await.expect("it stops in order");
         engine.await.expect("no panic");
+
         let mut batches = Vec::new();
         while let Some(bytes) = spool.read(Lane::Backlog, batches.len() as u64 + 1).await {
             let envelope = Envelope::decode(bytes).expect("an envelope");
@@ -187,12 +193,14 @@ impl Overloaded {
         let apart = most.zip(least).map(|(most, least)| most - least);
         assert_eq!(turns.len() as u128, MONITORS);
         assert!(apart <= Some(2), "monitors by how often they had their turn: {monitors:?}");
-        // What waits, waits where it can still be shed.
+
+        // Excess checks must wait in the queue, where they can still be shed, rather than being
+        // started.
         let most = self.most_in_flight;
         assert!(most < MONITORS as i64 / 2, "{most} checks were under way at once");
     }
 
-    /// Checks made and slots missed are the slots that were due, each of them once.
+    /// Asserts that every due slot was either checked or reported as missed, exactly once.
     fn is_accounted_for(&self) {
         let mut accounted: BTreeMap<(u128, i64), u32> = BTreeMap::new();
         let (mut made, mut missed) = (0, 0);
@@ -211,6 +219,7 @@ impl Overloaded {
         }
         assert!(missed > 0, "nothing was shed, so there was no overload");
         assert_eq!(made, self.seen.len(), "every check that was made has its row");
+
         let through = self.batches.iter().filter_map(|batch| batch.complete_through_ms).max();
         let through = through.expect("said") - self.from_ms;
         let due = (0..MONITORS).flat_map(|monitor| {
@@ -245,7 +254,7 @@ async fn one_thread_sheds_evenly_what_it_cannot_do_and_the_rest_is_true() {
     overloaded.is_true();
 }
 
-/// As it is shipped, on a host with more than one CPU.
+/// Uses the same runtime as the released agent on a multi-core host.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_threads_shed_evenly_what_they_cannot_do_and_the_rest_is_true() {
     let overloaded = Overloaded::run().await;

@@ -1,4 +1,4 @@
-//! AWS Signature Version 4, compared with curl.
+//! Tests AWS Signature Version 4 signing against curl's implementation.
 
 use crate::support::serving::{Server, check, ended, header, ok};
 use hyperverge_protocol::monitor::AwsSigv4;
@@ -16,6 +16,7 @@ async fn signature_equals_that_of_curl() {
         ok("")
     })
     .await;
+
     let keys = json!({ "access_key_id": "AKID", "secret_access_key": "s3/cret", "region": "eu-west-1", "service": "execute-api" });
     let (url, body) = (server.url("/v1/orders?a=1&b=x%20y"), "{\"a\": 1}");
     let options = [
@@ -37,10 +38,12 @@ async fn signature_equals_that_of_curl() {
             .unwrap()
             .success()
     );
+
     let http = json!({ "method": "POST", "body": body, "headers": { "Content-Type": "application/json" }, "auth": { "aws_sigv4": keys } });
     ended(&check(&url, json!({ "http": http })).await, Outcome::Ok, None);
 
-    // The two requests may be of different seconds, so each is compared with a signature of its time.
+    // The two requests may have different timestamps, so recompute the signature for each instead
+    // of comparing them directly.
     let (keys, url): (AwsSigv4, url::Url) =
         (serde_json::from_value(keys).unwrap(), url.parse().unwrap());
     let heard = heard.lock().unwrap();

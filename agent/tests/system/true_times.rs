@@ -1,9 +1,8 @@
-//! Phases are the target's times, however busy the agent is.
+//! Tests that phase timings stay accurate when the agent is busy.
 //!
-//! The thread that checks is kept busy four fifths of the time, in bursts far
-//! longer than what is asked of the phases. The target is a thread of its own
-//! which notes what it did and when, so that a machine with much else to do
-//! delays what is measured and what it is compared with alike.
+//! The checking thread is kept busy 80% of the time, in bursts much longer than the required
+//! accuracy. The target runs on its own thread and records its actual timings, so that load on the
+//! machine affects the measurement and the reference equally.
 
 use crate::support::certificates::Authority;
 use crate::support::serving::{
@@ -35,7 +34,7 @@ const REST: Duration = Duration::from_millis(5);
 const CHECKS: usize = 11;
 const HEAD: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 8\r\n\r\nhalf";
 
-/// What the target is to do before it answers each part, and then what it did.
+/// Per-phase durations, used for both the target's configured delays and its actual timings.
 #[derive(Debug, Clone, Copy, Default)]
 struct Times {
     tls: Duration,
@@ -48,8 +47,8 @@ fn delay(time: Duration) {
     std::thread::sleep(time);
 }
 
-/// A target on a thread of its own: each connection makes the delays that are
-/// asked for, and what they came to is sent to the receiver.
+/// Starts a server thread that applies `delays` to each connection, and reports the actual timings
+/// on the returned channel.
 fn target(delays: Times, tls: Option<Arc<ServerConfig>>) -> (SocketAddr, mpsc::Receiver<Times>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     ask_for_stamps(&listener);
@@ -70,7 +69,8 @@ fn target(delays: Times, tls: Option<Arc<ServerConfig>>) -> (SocketAddr, mpsc::R
     (address, made)
 }
 
-/// Sends the answer in two parts; when the first byte went and how long the rest took.
+/// Sends the response in two parts. Returns when the first part was sent and how long the rest
+/// took.
 fn answer(delays: Times, mut send: impl FnMut(&[u8])) -> (Instant, Duration) {
     delay(delays.processing);
     send(HEAD);
@@ -100,6 +100,7 @@ fn secured(mut stream: TcpStream, delays: Times, config: Arc<ServerConfig>) -> T
         }
         arrival.at
     };
+
     let greeted = feed(&mut session, &stream);
     delay(delays.tls);
     let flush = |session: &mut ServerConnection, stream: &mut TcpStream| {
@@ -111,6 +112,7 @@ fn secured(mut stream: TcpStream, delays: Times, config: Arc<ServerConfig>) -> T
     };
     flush(&mut session, &mut stream);
     let tls = greeted.elapsed();
+
     let asked = loop {
         let at = feed(&mut session, &stream);
         if session.process_new_packets().expect("TLS").plaintext_bytes_to_read() > 0 {
@@ -136,8 +138,8 @@ async fn be_busy() {
     }
 }
 
-/// How far each phase was from what the target did, over all checks, and how
-/// late the agent was to end the whole check.
+/// Each check's measurement error per phase, and the agent's delay in finishing the check, in
+/// milliseconds.
 #[derive(Debug, Default)]
 struct Errors {
     connect: Vec<f64>,
@@ -173,6 +175,7 @@ async fn measure(context: &ProbeContext, url: &str, made: &mpsc::Receiver<Times>
         let seen = check.run(context, &check_id()).await;
         let whole = began.elapsed();
         ended(&seen, Outcome::Ok, None);
+
         let truth = made.recv().expect("the target is there");
         let error = |phase: Option<Duration>, truth| ms(phase.unwrap_or_default()) - ms(truth);
         errors.connect.push(error(seen.phases.connect, Duration::ZERO));
@@ -197,6 +200,7 @@ async fn a_busy_agent_times_http_truly() {
     let busy = tokio::spawn(be_busy());
     let errors = measure(&context, &format!("http://{address}/"), &made).await;
     busy.abort();
+
     assert!(most(&errors.late) > 5.0, "the agent was not busy: {errors:?}");
     assert!(within(&errors.connect, Duration::ZERO), "connect: {errors:?}");
     assert!(within(&errors.processing, DELAYS.processing), "processing: {errors:?}");
@@ -213,9 +217,11 @@ async fn a_busy_agent_times_https_truly() {
         resolver: Some(Names::of(&[("slow.test", &[&["127.0.0.1"]])])),
         ..loopback()
     });
+
     let busy = tokio::spawn(be_busy());
     let errors = measure(&context, &format!("https://slow.test:{}/", address.port()), &made).await;
     busy.abort();
+
     assert!(most(&errors.late) > 5.0, "the agent was not busy: {errors:?}");
     assert!(within(&errors.connect, Duration::ZERO), "connect: {errors:?}");
     assert!(within(&errors.tls, DELAYS.tls), "tls: {errors:?}");
@@ -223,8 +229,8 @@ async fn a_busy_agent_times_https_truly() {
     assert!(within(&errors.transfer, DELAYS.transfer), "transfer: {errors:?}");
 }
 
-/// A name server on a thread of its own, that answers each question after `after`.
-/// How long each took is sent to the receiver.
+/// Starts a name server thread that responds after `latency`, and reports each actual response time
+/// on the returned channel.
 fn late_name_server(after: Duration) -> (SocketAddr, mpsc::Receiver<Duration>) {
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
     ask_for_stamps(&socket);
@@ -264,6 +270,7 @@ async fn a_busy_agent_times_lookups_truly() {
     let context = context_with(ProbeSettings { resolver: Some(Arc::new(resolver)), ..loopback() });
     let url = format!("http://late.test:{}/", address.port());
     let check = Prepared::new(&context, &monitor(&url, json!({ "network": { "family": "ipv4" } })));
+
     let busy = tokio::spawn(be_busy());
     let mut errors = Vec::new();
     for _ in 0..CHECKS {
@@ -276,9 +283,10 @@ async fn a_busy_agent_times_lookups_truly() {
     assert!(within(&errors, DELAY), "{errors:?}");
 }
 
-/// Checks with a timeout of a second while the agent is as good as stopped; the
-/// target answers so long after the check began. What was seen, and the time
-/// from the check's beginning to the answer.
+/// Runs a check with a one-second timeout while blocking the runtime past that timeout. The target
+/// responds `response_delay` after the check starts.
+///
+/// Returns the observation and the actual time until the response.
 async fn answered_while_stopped(after: Duration) -> (Observation, Duration) {
     let timeout = Duration::from_secs(1);
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
@@ -295,6 +303,7 @@ async fn answered_while_stopped(after: Duration) -> (Observation, Duration) {
         answered_tx.send(monotonic()).expect("the test waits");
         answer.recv().expect_err("the test has ended");
     });
+
     let context = context_with(loopback());
     let began = monotonic();
     let spin_until = move |end: Duration| {
@@ -310,6 +319,7 @@ async fn answered_while_stopped(after: Duration) -> (Observation, Duration) {
         spin_until(timeout * 3 / 2);
         (answered - began, answer_tx)
     });
+
     let spec = monitor(&format!("http://{address}/"), json!({ "timeout": "1s" }));
     let seen = Prepared::new(&context, &spec).run(&context, &check_id()).await;
     let noticed = began.elapsed();
@@ -333,7 +343,7 @@ async fn one_that_came_too_late_is_a_timeout_whenever_it_is_read() {
     assert!(seen.phases.processing > Some(Duration::from_secs(1)), "{seen:?}");
 }
 
-/// As above with more checks under way than the runtime hears of at once.
+/// Stalls the runtime with more ready sockets than it can report in a single poll.
 #[tokio::test]
 async fn nor_is_any_of_thousands_of_answers() {
     const CHECKS: usize = 2_500;
@@ -343,6 +353,7 @@ async fn nor_is_any_of_thousands_of_answers() {
     let address = target.local_addr().expect("bound");
     let timeout = Span::from_secs(2);
     let end = monotonic() + timeout.0;
+
     let mut checks = Vec::new();
     let mut sources = Vec::new();
     for _ in 0..CHECKS {
@@ -357,7 +368,8 @@ async fn nor_is_any_of_thousands_of_answers() {
             received.map(|arrival| arrival.expect("a datagram"))
         }));
     }
-    // Every check waits now; while they are held up, every one is answered.
+
+    // Let every check start waiting, and then respond to all of them while the runtime is blocked.
     tokio::task::yield_now().await;
     for source in sources {
         target.send_to(b"pong", source).expect("sent");
@@ -367,6 +379,7 @@ async fn nor_is_any_of_thousands_of_answers() {
     while monotonic() < end + Duration::from_millis(100) {
         std::hint::spin_loop();
     }
+
     for check in checks {
         let arrival = check.await.expect("no panic").expect("an answer that came in time");
         assert!(arrival.at <= answered && arrival.from == Some(address), "{arrival:?}");

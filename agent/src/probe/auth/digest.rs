@@ -7,7 +7,7 @@ use hyperverge_protocol::monitor::Basic;
 use hyperverge_protocol::sigv4::Request;
 use url::Position;
 
-/// The response to `challenges`, which are the values of `WWW-Authenticate`.
+/// Computes the `Authorization` header for the `WWW-Authenticate` values in `challenges`.
 pub(super) fn answer(
     login: &Basic,
     challenges: &str,

@@ -1,4 +1,4 @@
-//! Asks a token server for a token, with client credentials (RFC 6749, section 4.4).
+//! Fetches OAuth access tokens using the client credentials grant (RFC 6749, section 4.4).
 
 use crate::probe::deadline::timed;
 use crate::probe::failure::Failure;
@@ -17,33 +17,36 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use url::form_urlencoded::{Serializer, byte_serialize};
 
 const TIMEOUT: Span = Span::from_secs(8);
-/// The longest word of an error, such as `invalid_client`, that a message shows.
+/// Maximum length of an OAuth error code, such as `invalid_client`, to include in a message.
 const ERROR_BYTES: usize = 40;
 
-/// One way to ask.
+/// A prepared token request for one client authentication method.
 #[derive(Debug)]
 struct Call {
     probe: HttpProbe,
-    /// The monitor's own `tls.ca` may be only for its target, so the public roots get a try too.
+    /// A fallback that uses the public roots, because the monitor's `tls.ca` may only cover its
+    /// target.
     with_public_roots: Option<HttpProbe>,
 }
 
 #[derive(Debug)]
 pub(super) struct TokenServer {
     pub(super) shown: String,
-    /// With the credentials in a header, and in the body. Servers differ in which they take.
+    /// One request with the credentials in a header, and one with them in the body. Servers differ
+    /// in which they accept.
     calls: [Call; 2],
-    /// The one that worked last.
+    /// Index of the request that last succeeded.
     preferred: AtomicUsize,
 }
 
-/// RFC 6749, section 5.2.
+/// An OAuth error response (RFC 6749, section 5.2).
 #[derive(Deserialize)]
 struct ErrorAnswer {
     error: String,
 }
 
-/// A failing token server says nothing about the target.
+/// Builds an `unsupported` failure, because a token server error doesn't mean that the target is
+/// down.
 pub(super) fn unavailable(shown: &str, why: impl Into<FailureMessage>) -> Failure {
     Failure::unsupported(
         Reason::TokenServer,
@@ -52,7 +55,8 @@ pub(super) fn unavailable(shown: &str, why: impl Into<FailureMessage>) -> Failur
 }
 
 impl TokenServer {
-    /// Also returns a digest that is the same for monitors that ask in the same way.
+    /// Prepares the token requests. Also returns a cache key, which is equal for monitors that send
+    /// identical requests.
     pub(super) fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
@@ -70,8 +74,9 @@ impl TokenServer {
         Ok((key, Self { shown, calls, preferred: 0.into() }))
     }
 
-    /// The value of `Authorization`, and its life in ms. In a box, because a request may itself
-    /// wait for a token, which makes the type recursive.
+    /// Fetches a token, returning the `Authorization` value and its lifetime in milliseconds.
+    ///
+    /// The future is boxed because it is recursive: an HTTP request can itself wait for a token.
     pub(super) fn fetch<'a>(
         &'a self,
         context: &'a ProbeContext,
@@ -79,7 +84,7 @@ impl TokenServer {
         Box::pin(async move {
             let first = self.preferred.load(Relaxed);
             let mut answer = self.ask(context, &self.calls[first]).await?;
-            // Some servers refuse with 200 and an `error`.
+            // Some servers reject credentials with HTTP 200 and an `error` field.
             if matches!(answer.0, 400 | 401 | 403)
                 || error_word(&answer.1).is_some() && answer.0 == 200
             {
@@ -98,8 +103,8 @@ impl TokenServer {
         let is_foreign = |it: &Failure| {
             matches!(it.reason, Reason::TlsUnknownIssuer | Reason::TlsIncompleteChain)
         };
-        if let Some(probe) =
-            call.with_public_roots.as_ref().filter(|_| answer.as_ref().is_err_and(is_foreign))
+        if let Some(probe) = &call.with_public_roots
+            && answer.as_ref().is_err_and(is_foreign)
         {
             answer = send(context, probe).await.or(answer);
         }
@@ -110,7 +115,7 @@ impl TokenServer {
     }
 }
 
-/// The status and the body of the answer.
+/// Sends a token request, and returns the response status and body.
 async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>), Failure> {
     let (check, mut session) =
         (CheckId { monitor_name: "", region: "", slot: 0, trace: None }, Session::keeping_answer());
@@ -120,16 +125,17 @@ async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>
     ended.judged.map(|()| (ended.seen.status.unwrap_or_default(), session.take_answer().body))
 }
 
-/// Messages never quote the answer, which may repeat the secret.
+/// Parses a token response. Errors never quote the body, which may echo the client secret.
 fn read(status: u16, body: &[u8]) -> Result<(HeaderValue, i64), String> {
-    let word = || error_word(body).map(|word| format!(" ({word})")).unwrap_or_default();
+    let error_suffix = || error_word(body).map(|code| format!(" ({code})")).unwrap_or_default();
     if status / 100 != 2 {
-        return Err(format!("it answers {status}{}", word()));
+        return Err(format!("it answers {status}{}", error_suffix()));
     }
     let answer =
         serde_json::from_slice::<TokenAnswer>(body).ok().filter(|it| !it.access_token.is_empty());
-    let answer =
-        answer.ok_or_else(|| format!("its answer is not JSON with an `access_token`{}", word()))?;
+    let answer = answer.ok_or_else(|| {
+        format!("its answer is not JSON with an `access_token`{}", error_suffix())
+    })?;
     let value = super::secret(format!("Bearer {}", answer.access_token));
     Ok((value.ok_or("its token does not fit into a header")?, answer.life_ms()))
 }
@@ -142,8 +148,10 @@ fn error_word(body: &[u8]) -> Option<String> {
 
 fn request(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {
     let mut call = request_to(spec, &client.token_url);
-    // RFC 8705 binds a token to the certificate. A server gets it only if it asks for one.
+    // Offer the client certificate for certificate-bound tokens (RFC 8705). It is only sent if the
+    // server requests it.
     (call.tls.certificate, call.tls.key) = (spec.tls.certificate.clone(), spec.tls.key.clone());
+
     let scope = client.scopes.join(" ");
     let mut pairs = vec![("grant_type", "client_credentials")];
     pairs.extend((!scope.is_empty()).then_some(("scope", scope.as_str())));
@@ -152,12 +160,15 @@ fn request(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {
         pairs
             .extend([("client_id", &*client.client_id), ("client_secret", &*client.client_secret)]);
     }
-    // RFC 6749, section 2.3.1.
+
+    // Credentials must be form-encoded before use in Basic authentication (RFC 6749, section
+    // 2.3.1).
     let encoded = |text: &str| byte_serialize(text.as_bytes()).collect();
     let login =
         Basic { username: encoded(&client.client_id), password: encoded(&client.client_secret) };
     let headers =
         [("accept", "application/json"), ("content-type", "application/x-www-form-urlencoded")];
+
     let http = &mut call.http;
     (http.method, http.redirects, http.identify) = (Method::Post, 0, false);
     http.auth = (!in_body).then_some(Auth::Basic(login));

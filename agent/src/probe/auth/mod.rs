@@ -1,7 +1,7 @@
-//! `http.auth`, for every kind that speaks HTTP.
+//! Implements `http.auth` for all HTTP-based checks.
 //!
-//! A check makes one [`Login`] for its request. It asks that for the header, and again after a
-//! refusal.
+//! Each check creates an [`AuthSession`], which supplies the authentication headers and updates
+//! them if the target rejects the request.
 
 mod digest;
 mod fetch;
@@ -19,16 +19,16 @@ use hyperverge_protocol::monitor::{Auth, MonitorSpec};
 use hyperverge_protocol::sigv4::{self, Request};
 use tokens::TokenClient;
 
-/// The credentials of a monitor that change from request to request.
+/// Credentials whose header values vary between requests.
 #[derive(Debug)]
 pub(super) enum Credentials {
-    /// Digest authentication, or a signature.
+    /// Digest authentication or AWS SigV4, which are computed for each request.
     Computed(Auth),
     Token(TokenClient),
 }
 
 impl Credentials {
-    /// `None` if the monitor has none, or only [`fixed`] ones.
+    /// Returns `None` if the monitor has no credentials, or only needs a [`static_header`].
     pub(super) fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
@@ -40,7 +40,8 @@ impl Credentials {
         })))
     }
 
-    /// Waits for a token if one is needed. That time does not count for the check.
+    /// Starts authentication for one check, waiting for a token if needed. The wait is excluded
+    /// from the check's timing.
     pub(super) async fn login(
         &self,
         context: &ProbeContext,
@@ -54,17 +55,17 @@ impl Credentials {
     }
 }
 
-/// The credentials within one check.
+/// The authentication state of a single check.
 #[derive(Debug)]
 pub(super) struct Login<'a> {
     credentials: &'a Credentials,
     token: Option<HeaderValue>,
-    /// The token that this check has replaced.
+    /// The token that was rejected and replaced during this check.
     refused: Option<HeaderValue>,
 }
 
 impl Login<'_> {
-    /// The headers that `request` gets. It is only made if a signature needs it.
+    /// Returns the authentication headers. `request` is only called if a signature is needed.
     pub(super) fn headers<'r>(
         &self,
         context: &ProbeContext,
@@ -83,13 +84,14 @@ impl Login<'_> {
             .collect()
     }
 
-    /// The answer to the challenges of a refusal, for digest authentication.
+    /// Computes the response to a digest authentication challenge.
     pub(super) fn answer(&self, challenges: &str, request: &Request<'_>) -> Option<HeaderValue> {
         let Credentials::Computed(Auth::Digest(login)) = self.credentials else { return None };
         digest::answer(login, challenges, request)
     }
 
-    /// The target has refused the request. Returns whether there is a new token to try, once.
+    /// Tries to replace a rejected token, at most once per check. Returns `true` if the request
+    /// should be retried.
     pub(super) async fn renew(
         &mut self,
         context: &ProbeContext,
@@ -105,21 +107,21 @@ impl Login<'_> {
         Ok(true)
     }
 
-    /// The target has not refused the request.
+    /// Records that the target accepted the credentials.
     pub(super) fn accept(&self) {
         if let (Credentials::Token(client), Some(sent)) = (self.credentials, &self.token) {
             client.accept(sent);
         }
     }
 
-    /// The tokens that it has used, to redact them.
+    /// Returns the tokens used by this check, so that they can be redacted.
     pub(super) fn into_tokens(self) -> impl Iterator<Item = String> + use<> {
         let text = |value: HeaderValue| Some(value.to_str().ok()?.split_once(' ')?.1.to_owned());
         self.token.into_iter().chain(self.refused).filter_map(text)
     }
 }
 
-/// The value of `Authorization`, if it is the same for every request.
+/// Returns the `Authorization` header value if it is the same for every request.
 pub(super) fn fixed(auth: &Auth) -> Option<HeaderValue> {
     match auth {
         Auth::Basic(pair) => basic(&pair.username, &pair.password),
@@ -128,7 +130,7 @@ pub(super) fn fixed(auth: &Auth) -> Option<HeaderValue> {
     }
 }
 
-/// The value of a header for Basic authentication (RFC 7617).
+/// Builds a header value for Basic authentication (RFC 7617).
 fn basic(user: &str, password: &str) -> Option<HeaderValue> {
     secret(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
 }

@@ -1,7 +1,7 @@
-//! The tokens of an agent: one for each client, which all its monitors share.
+//! Caches OAuth tokens, so that monitors with the same client configuration share one token.
 //!
-//! `hyperverge_agent_core::token` decides when to fetch. A fetch is a task of its own, so it does not
-//! end with the check that began it.
+//! `hyperverge_agent_core::token` decides when to refresh. Each fetch runs in its own task, so it
+//! can outlive the check that started it.
 
 use super::fetch::{TokenServer, unavailable};
 use crate::clock;
@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 
-/// The clients by a digest of their requests.
+/// OAuth clients, keyed by a hash of their token request.
 #[derive(Debug, Default)]
 pub(in crate::probe) struct Tokens(Mutex<BTreeMap<[u8; 32], Arc<Client>>>);
 
@@ -26,11 +26,12 @@ struct Client {
     state: watch::Sender<TokenState<HeaderValue, Failure>>,
 }
 
-/// How one monitor gets its tokens.
+/// One monitor's handle to a shared OAuth client.
 #[derive(Debug)]
 pub(in crate::probe) struct TokenClient {
     client: Arc<Client>,
-    /// Its target refuses new tokens too, so it must not make all others change theirs at each check.
+    /// Whether this monitor's target is rejecting tokens. Prevents it from forcing a refresh of the
+    /// shared token on every check.
     is_refused: AtomicBool,
 }
 
@@ -43,7 +44,8 @@ impl TokenClient {
         let (key, server) = TokenServer::new(context, spec, oauth2)?;
         let mut all = context.0.tokens.0.lock().unwrap_or_else(PoisonError::into_inner);
         if !all.contains_key(&key) {
-            // A token outlasts its monitors, because an edit prepares a monitor again.
+            // Keep unused clients that still have a valid token, because editing a monitor
+            // recreates its handle.
             let has_token = |it: &Client| it.state.borrow().token(clock::boot_ms()).is_some();
             all.retain(|_, client| Arc::strong_count(client) > 1 || has_token(client));
         }
@@ -54,7 +56,7 @@ impl TokenClient {
         })
     }
 
-    /// The value of `Authorization`.
+    /// Returns the `Authorization` header value, waiting for a fetch if there is no valid token.
     pub(super) async fn token(
         &self,
         context: &ProbeContext,
@@ -62,12 +64,12 @@ impl TokenClient {
     ) -> Result<HeaderValue, Failure> {
         match self.kept(context) {
             Some(token) => Ok(token),
-            // In a box, because few checks wait.
+            // Box this future, since most checks don't have to wait.
             None => Box::pin(self.fetched(deadline)).await,
         }
     }
 
-    /// Replaces `sent`, which the target has refused. `None` if no other token can be tried.
+    /// Returns a replacement for a rejected token, or `None` if there is no other token to try.
     pub(super) async fn replace(
         &self,
         context: &ProbeContext,
@@ -82,16 +84,18 @@ impl TokenClient {
         if let Some(other) = self.kept(context).filter(|token| token != sent) {
             return Ok(Some(other));
         }
+
         let token = Box::pin(self.fetched(deadline)).await?;
         let state = self.client.state.borrow();
         match state.error() {
-            // Nobody knows whether the target would accept a new token.
+            // Report the fetch error rather than blame the target, which might have accepted a new
+            // token.
             Some(failure) if token == sent => Err(failure.clone()),
             _ => Ok(Some(token).filter(|token| token != sent)),
         }
     }
 
-    /// The target has accepted `sent`.
+    /// Records that the target accepted `sent_token`.
     pub(super) fn accept(&self, sent: &HeaderValue) {
         if self.is_refused.swap(false, Relaxed) {
             self.change(TokenState::handle_recovery);
@@ -99,7 +103,7 @@ impl TokenClient {
         self.change(|state| state.handle_acceptance(sent));
     }
 
-    /// Changes the state without waking those who wait for a fetch.
+    /// Updates the token state without waking tasks that are waiting for a fetch.
     fn change<T: Default>(
         &self,
         change: impl FnOnce(&mut TokenState<HeaderValue, Failure>) -> T,
@@ -112,7 +116,7 @@ impl TokenClient {
         result
     }
 
-    /// The present token. Begins a fetch if one is due.
+    /// Returns the cached token, and starts a background refresh if one is due.
     fn kept(&self, context: &ProbeContext) -> Option<HeaderValue> {
         let now = clock::boot_ms();
         let (is_due, token) =
@@ -127,7 +131,7 @@ impl TokenClient {
         token
     }
 
-    /// The token after the running fetch.
+    /// Waits for the fetch in progress, and returns the resulting token.
     async fn fetched(&self, deadline: &mut Deadline<'_>) -> Result<HeaderValue, Failure> {
         let mut changes = self.client.state.subscribe();
         deadline.aside(async { drop(changes.wait_for(|state| !state.is_fetching()).await) }).await;

@@ -1,13 +1,14 @@
-//! `kind: tls`: one verified handshake, and the facts of the certificate chain.
+//! `kind: tls`: performs a verified handshake and reports details of the certificate chain.
 //!
-//! This folder has another name than the kind, because [`super::tls`] is the TLS of all kinds.
+//! This module isn't called `tls` because [`super::tls`] contains the TLS code shared by all
+//! probes.
 
 use super::failure::Failure;
 use super::tcp::Session;
 use super::{CheckId, Ended, Probe, ProbeContext};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// A prepared monitor of this kind.
+/// The probe for `kind: tls` monitors.
 #[derive(Debug)]
 pub struct TlsProbe(Session);
 

@@ -1,4 +1,4 @@
-//! Reads a server's answer, and says what is wrong with it.
+//! Helpers for reading server responses and converting them into failures.
 
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -9,15 +9,15 @@ use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::probes::ReasonInfo;
 use hyperverge_protocol::redaction::excerpt;
 
-/// Characters of the server's answer in a message.
+/// Maximum number of characters of a server response to quote in a message.
 const WORDS: usize = 200;
 
-/// Whether the server has sent its greeting already, before TLS.
+/// Returns `true` if the server's greeting was already received, before STARTTLS.
 pub(super) fn has_greeted(talk: &Conversation<'_>) -> bool {
     !talk.heard().is_empty()
 }
 
-/// Waits for a line for which `find` returns something.
+/// Reads until `find` returns `Some` for a complete line, and returns that value.
 pub(super) async fn line<T>(
     talk: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
@@ -37,7 +37,8 @@ pub(super) async fn line<T>(
     }
 }
 
-/// The failure if the server does not speak the protocol, or is not ready. `words` are its answer.
+/// Builds the failure for a server that isn't ready or doesn't speak the protocol, quoting `text`
+/// from its response.
 pub(super) fn strange(talk: &Conversation<'_>, words: &str) -> Failure {
     let message = match shown(words) {
         words if words.is_empty() => format!("{} does not answer as its kind does", talk.shown()),
@@ -46,7 +47,7 @@ pub(super) fn strange(talk: &Conversation<'_>, words: &str) -> Failure {
     Failure::target(Reason::Response, message)
 }
 
-/// The failure if the server refuses the login. `words` are its answer.
+/// Builds the failure for a rejected login, quoting `text` from the server's response.
 pub(super) fn refused(
     talk: &Conversation<'_>,
     reason: &'static ReasonInfo,
@@ -60,7 +61,7 @@ pub(super) fn refused(
     Failure::target(Reason::Of(reason), message)
 }
 
-/// The result if the server `needs` something that a check cannot do.
+/// Builds the failure for a server that requires a feature that checks don't support.
 pub(super) fn unsupported(talk: &Conversation<'_>, needs: &str) -> Failure {
     let message = format!("{} needs {}, which checks do not support", talk.shown(), shown(needs));
     Failure::unsupported(Reason::UnsupportedSpec, message)

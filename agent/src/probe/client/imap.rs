@@ -1,4 +1,4 @@
-//! `kind: imap` (RFC 9051).
+//! The IMAP client (RFC 9051), for `kind: imap`.
 
 use super::{Client, Dialogue, has_greeted, line, refused, strange};
 use crate::probe::ProbeContext;
@@ -11,7 +11,7 @@ use hyperverge_protocol::monitor::{MonitorSpec, StartTls};
 use hyperverge_protocol::outcome::Observation;
 use hyperverge_protocol::probes::imap;
 
-/// The credentials in the form of `AUTHENTICATE PLAIN`, if there are any.
+/// An IMAP client, holding any credentials in `AUTHENTICATE PLAIN` encoding.
 #[derive(Debug)]
 pub struct Imap(Option<String>);
 
@@ -41,10 +41,12 @@ impl Dialogue for Imap {
                 return Err(strange(talk, &greeting));
             }
         }
+
         let Some(proof) = &self.0 else {
             talk.say(b"b NOOP\r\n", deadline).await?;
             return tagged("b ", talk, deadline).await?.map_err(|words| strange(talk, &words));
         };
+
         talk.say(b"b AUTHENTICATE PLAIN\r\n", deadline).await?;
         let go_on = |line: &str| match line.strip_prefix("b ") {
             Some(words) => Some(Err(words.to_owned())),
@@ -56,7 +58,7 @@ impl Dialogue for Imap {
     }
 }
 
-/// Waits for the end of a command. `Err` has the server's refusal.
+/// Waits for a command's tagged response. The inner `Err` contains the server's error text.
 async fn tagged(
     tag: &'static str,
     talk: &mut Conversation<'_>,

@@ -1,9 +1,10 @@
-//! Kinds that act as a client of a protocol. They read the greeting, log in if the monitor has a
-//! user, send a harmless command, and end the connection properly. So no server logs them as a
-//! broken client.
+//! Probes that act as a client for an application protocol.
 //!
-//! To add one, write a type that implements [`Client`] and [`Dialogue`] in a file of its own, and add
-//! it to [`super::entry`].
+//! Each reads the greeting, logs in if the monitor has credentials, sends a harmless command, and
+//! disconnects cleanly so that the server doesn't log an error.
+//!
+//! To add a protocol, implement [`Client`] and [`Dialogue`] in a new module, and register it in
+//! [`super::factory_for`].
 
 mod answer;
 mod imap;
@@ -36,25 +37,26 @@ use std::fmt::Debug;
 /// The client side of a protocol.
 pub trait Client: Dialogue + Debug + Sized + Send + 'static {
     const PORT: u16;
-    /// The port for TLS from the first byte.
+    /// The default port for implicit TLS.
     const TLS_PORT: u16 = Self::PORT;
-    /// How the protocol starts TLS after an unencrypted beginning.
+    /// The protocol's STARTTLS mechanism, if it has one.
     const STARTTLS: Option<StartTls> = None;
 
     fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self;
 }
 
-/// What a client says in one connection.
+/// The exchange of messages on one connection.
 pub trait Dialogue: Sync {
-    /// The last message. The server's answer to it does not matter.
+    /// The message that ends the session. The server's response is ignored.
     const GOODBYE: &[u8];
 
-    /// Whether the client must send [`Self::GOODBYE`].
+    /// Returns `true` if the client must send [`Self::QUIT_COMMAND`] before disconnecting.
     fn has_to_leave(&self) -> bool {
         true
     }
 
-    /// Runs the dialogue. After [`Client::STARTTLS`], the server has sent its greeting already.
+    /// Runs the exchange. If [`Client::STARTTLS`] was used, the server's greeting has already been
+    /// read.
     fn converse(
         &self,
         talk: &mut Conversation<'_>,
@@ -63,7 +65,7 @@ pub trait Dialogue: Sync {
     ) -> impl Future<Output = Result<(), Failure>> + Send;
 }
 
-/// A prepared monitor of such a kind.
+/// A probe that checks a server using the protocol client `C`.
 #[derive(Debug)]
 pub struct ClientProbe<C> {
     server: Server,

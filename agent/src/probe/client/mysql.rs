@@ -1,4 +1,4 @@
-//! `kind: mysql`: a login and a ping, for MySQL and MariaDB.
+//! The MySQL and MariaDB client, for `kind: mysql`. Logs in and sends a ping.
 
 use super::{Client, Dialogue, refused, strange, unsupported};
 use crate::probe::conversation::Conversation;
@@ -12,10 +12,10 @@ use hyperverge_protocol::probes::FactValue;
 use hyperverge_protocol::probes::mysql;
 
 const PING: u8 = 0x0e;
-/// Error codes about the user, the password or the database, and about logins without TLS.
+/// Error codes for a bad username, password or database, or for a login that requires TLS.
 const ABOUT_USER: [u16; 11] = [1044, 1045, 1049, 1130, 1524, 1698, 1820, 1862, 3118, 3159, 4151];
 
-/// The credentials, if there are any.
+/// A MySQL client, holding the monitor's login options.
 #[derive(Debug)]
 pub struct Mysql(LoginOptions);
 
@@ -37,16 +37,18 @@ impl Dialogue for Mysql {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        // The greeting is always unencrypted, also if TLS follows.
+        // The greeting is always sent in plaintext, even if the connection is upgraded to TLS.
         let mut at = 0;
         let (_, heard) = next(talk, &mut at, deadline).await?;
         let greeting = Greeting::read(&heard).ok_or_else(|| failed(talk, &heard))?;
         let version = FactValue::Text(greeting.version.clone());
         seen.details_mut().facts.add(&mysql::VERSION, version);
+
         let Some(user) = &self.0.username else {
             starttls::leave_greeted_mysql(talk, self.0.security != Security::None, deadline).await;
             return Ok(());
         };
+
         log_in(Login::of(user, &self.0, greeting), talk, &mut at, deadline).await?;
         talk.say(&packet(0, &[PING]), deadline).await?;
         let (_, answer) = next(talk, &mut at, deadline).await?;
@@ -70,7 +72,7 @@ async fn log_in(
             Step::LoggedIn => return Ok(()),
             Step::Failed => return Err(failed(talk, &answer)),
             Step::Unsupported(plugin) => {
-                // A login that just stops would count against this host.
+                // Finish the handshake, because the server counts aborted logins against this host.
                 starttls::say_goodbye(&reply(&[]), talk, deadline).await?;
                 return Err(unsupported(talk, &format!("a login with {plugin}")));
             }
@@ -78,7 +80,7 @@ async fn log_in(
     }
 }
 
-/// The number and the content of the packet at position `at` of everything received.
+/// Reads the packet at `offset` in the received data, and returns its sequence number and payload.
 async fn next(
     talk: &mut Conversation<'_>,
     at: &mut usize,
@@ -97,11 +99,11 @@ async fn next(
     }
 }
 
-/// The failure for an error packet. Its code decides whether the user is the cause.
+/// Converts an error packet into a failure, using its code to recognise login errors.
 fn failed(talk: &Conversation<'_>, error: &[u8]) -> Failure {
     let [ERROR, low, high, words @ ..] = error else { return strange(talk, "") };
     let words = String::from_utf8_lossy(words);
-    // A state such as `#28000` may come before the text.
+    // Skip the optional SQLSTATE prefix, such as `#28000`.
     let words = if words.starts_with('#') { words.get(6..).unwrap_or_default() } else { &words };
     match ABOUT_USER.contains(&u16::from_le_bytes([*low, *high])) {
         true => refused(talk, &mysql::LOGIN, words),

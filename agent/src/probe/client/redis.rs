@@ -1,4 +1,4 @@
-//! `kind: redis`: `PING`, also for servers that are compatible with Redis.
+//! The client for Redis and compatible servers, for `kind: redis`. Sends `PING`.
 
 use super::{Client, Dialogue, line, refused, strange};
 use crate::probe::ProbeContext;
@@ -9,13 +9,14 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Observation;
 use hyperverge_protocol::probes::redis;
 
-/// Errors about the user.
+/// Prefixes of authentication and permission errors.
 const ABOUT_USER: [&str; 4] = ["-NOAUTH", "-WRONGPASS", "-NOPERM", "-ERR invalid password"];
 
-/// How a server without a password answers one. Its own client goes on after that.
+/// Errors returned for `AUTH` by a server that has no password. Redis's own client ignores these
+/// too.
 const NO_PASSWORD: [&str; 2] = ["without any password configured", "but no password is set"];
 
-/// The command for the login, if there are credentials.
+/// A Redis client, holding the encoded `AUTH` command if the monitor has credentials.
 #[derive(Debug)]
 pub struct Redis(Option<Vec<u8>>);
 
@@ -43,7 +44,8 @@ impl Dialogue for Redis {
             talk.say(command, deadline).await?;
             let reply = line(talk, deadline, |line| Some(line.to_owned())).await?;
             match ABOUT_USER.iter().any(|start| reply.starts_with(start)) {
-                // It speaks its protocol, and works for those who log in.
+                // Without credentials, an authentication error still shows that the server is
+                // working.
                 true if self.0.is_none() => {}
                 true => return Err(refused(talk, &redis::LOGIN, &reply[1..])),
                 _ if reply.starts_with('+') || NO_PASSWORD.iter().any(|it| reply.contains(it)) => {}
@@ -54,7 +56,7 @@ impl Dialogue for Redis {
     }
 }
 
-/// Encodes a command as an array of texts (RESP).
+/// Encodes a command as a RESP array of bulk strings.
 fn command(words: &[&str]) -> Vec<u8> {
     let words = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len()));
     let words: Vec<String> = words.collect();

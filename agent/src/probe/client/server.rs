@@ -1,4 +1,4 @@
-//! One connection of a check to its server.
+//! Connects to a server and runs a protocol exchange.
 
 use super::Dialogue;
 use crate::probe::conversation::Conversation;
@@ -15,7 +15,7 @@ use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::{Observation, Reason};
 
-/// The server of a monitor, and what the monitor expects of it.
+/// A monitor's connection settings and the rules for evaluating the result.
 #[derive(Debug)]
 pub(super) struct Server {
     target: Target,
@@ -30,7 +30,7 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// `port` counts if `place` has none.
+    /// Prepares a connection to `address`, using `default_port` if it doesn't include a port.
     pub(super) fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
@@ -63,7 +63,7 @@ impl Server {
         let (destination, port) = (&self.target.destination, self.target.port);
         let shown = &self.target.shown;
         let mut talk = if let Some(tunnel) = &self.tunnel {
-            // In a box, because few checks need so much memory.
+            // Box this large future, since most checks don't use a proxy.
             let opened = Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, seen));
             Conversation::through(opened.await?, shown)
         } else {
@@ -72,9 +72,11 @@ impl Server {
                 shown,
             )
         };
+
         let talked = self.talk(dialogue, &mut talk, deadline, seen).await;
         talk.note(seen);
-        // The server's answers may be about the user, so no sample is kept.
+        // Don't keep a sample on failure, because responses may contain details of the user's
+        // account.
         talked?;
         Ok(self.judge.judge(seen, &Answer::default(), context.0.time.unix_ms())?)
     }
@@ -89,6 +91,7 @@ impl Server {
         if let (Some(tls), None) = (&self.tls, &self.tunnel) {
             starttls::secure(self.starttls, tls, talk, deadline, seen).await?;
         }
+
         let talked = dialogue.converse(talk, deadline, seen).await;
         let is_there = match &talked {
             Ok(()) => true,

@@ -1,4 +1,4 @@
-//! `kind: smtp` (RFC 5321, RFC 4954).
+//! The SMTP client (RFC 5321, RFC 4954), for `kind: smtp`.
 
 use super::{Client, Dialogue, has_greeted, line, refused, strange, unsupported};
 use crate::probe::ProbeContext;
@@ -11,11 +11,11 @@ use hyperverge_protocol::monitor::{MonitorSpec, StartTls};
 use hyperverge_protocol::outcome::Observation;
 use hyperverge_protocol::probes::smtp;
 
-/// The credentials, if there are any.
+/// An SMTP client, holding the monitor's username and password, if any.
 #[derive(Debug)]
 pub struct Smtp(Option<(String, String)>);
 
-/// The code of an answer, and its last line.
+/// A reply's status code and final line.
 type Reply = (u16, String);
 
 impl Client for Smtp {
@@ -42,6 +42,7 @@ impl Dialogue for Smtp {
         }
         talk.say(b"EHLO hyperverge-agent\r\n", deadline).await?;
         expect(250, talk, deadline).await?;
+
         let Some((user, password)) = &self.0 else { return Ok(()) };
         let ways = String::from_utf8_lossy(talk.answer()).to_uppercase();
         let lists = ways.lines().filter_map(|line| line.get(4..)?.strip_prefix("AUTH "));
@@ -57,6 +58,7 @@ impl Dialogue for Smtp {
                 false => unsupported(talk, &format!("a login with {}", offered.join(" or "))),
             });
         };
+
         let mut reply = (0, String::new());
         for word in words {
             talk.say(format!("{word}\r\n").as_bytes(), deadline).await?;
@@ -91,7 +93,8 @@ async fn answer(
     line(talk, deadline, read).await
 }
 
-/// Reads the last line of an answer. Returns the code 0 if the line is not SMTP.
+/// Parses the final line of a reply, returning `None` for a continuation line. The code is 0 if the
+/// line isn't valid SMTP.
 fn read(line: &str) -> Option<Reply> {
     let code = line.get(..3).and_then(|code| code.parse().ok()).unwrap_or(0);
     (code == 0 || !line[3..].starts_with('-')).then(|| (code, line.to_owned()))

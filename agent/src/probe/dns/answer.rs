@@ -1,7 +1,7 @@
-//! Reads the records of an answer.
+//! Extracts the records from a DNS response.
 //!
-//! `message.rs` decodes the message. This module decides which records answer the query, and writes
-//! their data as text. To add a record type, add an arm to [`data`].
+//! `message.rs` decodes the message. This module selects the records that answer the query and
+//! formats their data as text. To support a new record type, add a match arm to [`convert_rdata`].
 
 use super::message::{Mismatch, Opened, Sections};
 use super::query::Question;
@@ -13,31 +13,31 @@ use hyperverge_protocol::limits::SAMPLE_BYTES;
 use hyperverge_protocol::outcome::DnsFacts;
 use std::net::IpAddr;
 
-/// TTLs with the highest bit set count as 0 (RFC 2181, section 8).
+/// TTLs with the most significant bit set are treated as 0 (RFC 2181, section 8).
 const TTL_MAX: u32 = i32::MAX as u32;
 
-/// An answer to the query.
+/// A parsed DNS response.
 #[derive(Debug)]
 pub(super) struct Reply {
     pub(super) facts: DnsFacts,
-    /// Number of records that answer the query, but whose data has no text form.
+    /// Number of matching records whose data has no text representation.
     pub(super) unwritten: usize,
     /// Data of the NS and SOA records in the authority section.
     pub(super) authority: Vec<String>,
-    /// The records as text, for a sample.
+    /// The records in zone file format, used as the check's sample.
     pub(super) sample: Vec<u8>,
-    /// All addresses in the answer, under any name.
+    /// Every IP address in the response, regardless of owner name.
     pub(super) addresses: Vec<IpAddr>,
 }
 
 impl Reply {
-    /// Reads the answer to the message `sent`, which asked `question`.
+    /// Parses `bytes` as the response to `request`, the encoded form of `question`.
     pub(super) fn read(bytes: &[u8], sent: &[u8], question: &Question) -> Result<Self, Mismatch> {
         Opened::read(bytes, sent, question)?.sections().map(|message| Self::of(&message, question))
     }
 
-    /// The same for a datagram. Returns `None` if the answer was truncated and must be requested in
-    /// another way.
+    /// Parses a UDP response. Returns `None` if it is truncated, in which case the query must be
+    /// retried over TCP.
     pub(super) fn read_datagram(
         bytes: &[u8],
         sent: &[u8],
@@ -61,6 +61,7 @@ impl Reply {
             authoritative: message.metadata.authoritative,
             truncated: message.metadata.truncation,
         };
+
         let authority = message.authorities.iter().filter(|record| {
             matches!(record.data, RData::NS(_) | RData::SOA(_)) && record.dns_class == DNSClass::IN
         });
@@ -68,13 +69,13 @@ impl Reply {
             authority.filter_map(|record| Some(self::data(&record.data)?.to_string())).collect();
         authority.sort_unstable();
         authority.dedup();
+
         let addresses = addresses(message);
         Self { facts, unwritten, authority, sample: sample(message), addresses }
     }
 }
 
-/// The records of the requested type, under the requested name or under the names that the answer
-/// gives as its aliases.
+/// Returns the records of the queried type and name, following any CNAME chain within the response.
 fn answering<'a>(message: &'a Sections, question: &Question) -> Vec<&'a Record> {
     let wanted = question.query.query_type();
     let mut owner: &Name = question.query.name();
@@ -88,6 +89,7 @@ fn answering<'a>(message: &'a Sections, question: &Question) -> Vec<&'a Record> 
         if !found.is_empty() {
             return found;
         }
+
         let alias = of_owner().find_map(|record| match &record.data {
             RData::CNAME(alias) => Some(&alias.0),
             _ => None,
@@ -110,7 +112,8 @@ fn addresses(message: &Sections) -> Vec<IpAddr> {
     addresses.collect()
 }
 
-/// The data of the records, sorted and unique, and the number of records without a text form.
+/// Formats record data as sorted, deduplicated strings. Also returns the number of records that
+/// can't be formatted.
 fn written(records: &[&Record]) -> (Vec<String>, usize) {
     let mut texts: Vec<String> =
         records.iter().filter_map(|record| Some(data(&record.data)?.to_string())).collect();
@@ -124,7 +127,7 @@ fn ttl(record: &Record) -> u32 {
     if record.ttl > TTL_MAX { 0 } else { record.ttl }
 }
 
-/// The data of all types that a monitor can request.
+/// Converts record data, returning `None` for types that monitors can't query.
 fn data(data: &RData) -> Option<RecordData> {
     Some(match data {
         RData::A(address) => RecordData::A(address.0),
@@ -170,7 +173,7 @@ fn data(data: &RData) -> Option<RecordData> {
 
 fn of_service(service: &SVCB) -> Option<RecordData> {
     let parameters = service.svc_params.iter().map(|(key, value)| {
-        // The library writes a comma after each entry of a list.
+        // Strip the trailing comma that hickory appends to lists.
         let value = value.to_string();
         let value = value.trim_end_matches(',').trim_matches('"').to_owned();
         (parameter_name(u16::from(*key)), value)
@@ -186,12 +189,13 @@ fn name(name: &Name) -> Option<DomainName> {
     DomainName::from_labels(name.iter()).ok()
 }
 
-/// The records in the form of a zone file, up to the size of a sample.
+/// Formats the records as a zone file, truncated to the sample size limit.
 fn sample(message: &Sections) -> Vec<u8> {
     let sections = [("answer", &message.answers), ("authority", &message.authorities)];
     let records = sections
         .iter()
         .flat_map(|(section, records)| records.iter().map(move |record| (*section, record)));
+
     let mut text = String::new();
     for (section, record) in records {
         if let (Some(owner), Some(data)) = (name(&record.name), data(&record.data)) {
@@ -233,7 +237,7 @@ mod tests {
         record(owner, RData::A(A::new(192, 0, 2, last)))
     }
 
-    /// The answer to `sent` with `records`, after `change`.
+    /// Encodes a response to `request` containing `records`, after applying `modify`.
     fn answer(sent: &[u8], records: Vec<Record>, change: impl FnOnce(&mut Message)) -> Vec<u8> {
         let mut message = Message::from_vec(sent).expect("a question").into_response();
         message.add_answers(records);
@@ -257,6 +261,7 @@ mod tests {
         assert_eq!(found(vec![address("other.test.", 1)]), Vec::<String>::new());
         assert_eq!(found(vec![alias(www, "b.test."), alias("b.test.", www)]), Vec::<String>::new());
         assert_eq!(found(vec![alias(www, www)]), Vec::<String>::new());
+
         let long = |steps: usize| {
             let step = |n: usize| if n == 0 { www.to_owned() } else { format!("a{n}.test.") };
             let mut records: Vec<_> = (0..steps).map(|n| alias(&step(n), &step(n + 1))).collect();
@@ -323,6 +328,7 @@ mod tests {
         assert!(stray(|m| {
             m.queries[0].set_name("other.test.".parse().expect("a name"));
         }));
+
         let malformed = |change: fn(&mut Message)| {
             matches!(read(Vec::new(), change), Err(Mismatch::Malformed(_)))
         };
@@ -330,6 +336,7 @@ mod tests {
         assert!(malformed(|m| m.metadata.op_code = OpCode::Notify));
         assert!(malformed(|m| m.queries.push(m.queries[0].clone())));
         assert!(malformed(|m| m.queries.clear()));
+
         let refused = read(Vec::new(), |m| {
             m.queries.clear();
             m.metadata.response_code = ResponseCode::FormErr;
@@ -389,7 +396,8 @@ mod tests {
             assert_eq!(reply.facts.answers, ["192.0.2.1"], "{additional:?}");
             reply.facts.rcode
         };
-        // An address of no bytes; its name is the question's.
+
+        // An A record with empty data, whose name is a pointer to the question.
         let empty = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 9, 0, 0];
         let upper_1 = [0, 0, 41, 4, 0xd0, 1, 0, 0, 0, 0, 0];
         let of_a_name = [0xc0, 12, 0, 41, 4, 0xd0, 1, 0, 0, 0, 0, 0];
@@ -430,7 +438,6 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever arrives: an answer, or a reason why it is none.
         #[test]
         fn no_bytes_panic(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
             let question = question(monitor::RecordType::Txt);
@@ -455,7 +462,7 @@ mod tests {
             ];
             let mut bytes = answer(&sent, records, |_| {});
             for (at, byte) in changes {
-                // The id stays, so that what follows is looked at.
+                // Leave the ID intact, so that the rest of the message gets parsed.
                 let at = 2 + at.index(bytes.len() - 2);
                 bytes[at] = byte;
             }

@@ -1,4 +1,4 @@
-//! Sends a query in a POST over HTTP/2 (RFC 8484).
+//! DNS over HTTPS (RFC 8484), using an HTTP/2 POST request.
 
 use super::answer::Reply;
 use super::query::Question;
@@ -16,7 +16,7 @@ use tokio_rustls::client::TlsStream;
 
 const MEDIA_TYPE: &str = "application/dns-message";
 
-/// Sends the query over `stream`. `shown` is the server's name in messages.
+/// Sends the query over `stream`. `display_name` identifies the server in messages.
 pub(super) async fn ask(
     context: &ProbeContext,
     question: &Question,
@@ -35,6 +35,7 @@ pub(super) async fn ask(
                 _ => failure,
             },
         )?;
+
     let failed = |reason, what: &str| Err(Failure::target(reason, format!("{shown} {what}")));
     if !posted.status.is_success() {
         let code = posted.status.as_u16();
@@ -47,11 +48,12 @@ pub(super) async fn ask(
     if posted.body.len() > limit {
         return failed(Reason::DnsMalformed, "answered with more bytes than a DNS message has");
     }
+
     seen.body_bytes = posted.body.len() as u64;
     Reply::read(&posted.body, &sent, question).map_err(|mismatch| mismatch.failure(shown))
 }
 
-/// Whether this is the media type of DNS messages, with any parameters.
+/// Returns `true` if `media_type` is `application/dns-message`, ignoring any parameters.
 fn is_message(media_type: &HeaderValue) -> bool {
     let text = media_type.to_str().unwrap_or_default();
     text.split(';').next().unwrap_or_default().trim().eq_ignore_ascii_case(MEDIA_TYPE)

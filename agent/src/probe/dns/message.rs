@@ -1,9 +1,11 @@
-//! Decodes a message in two steps. The first decides whether it answers the query, before any
-//! record is read, because a truncated answer may have no complete record.
+//! Decodes a DNS response in two steps.
 //!
-//! Everything that matters is read strictly. The additional section only matters for the upper bits
-//! of the response code, and data after the message does not matter at all. Errors there are
-//! ignored, as in other clients.
+//! The header and question are matched against the query before any records are parsed, because a
+//! truncated response may not contain a complete record.
+//!
+//! The sections that affect the result are parsed strictly. The additional section is only needed
+//! for the extended response code, so as in other clients, errors there and trailing data are
+//! ignored.
 
 use super::query::{ID, Question};
 use crate::probe::failure::Failure;
@@ -14,17 +16,18 @@ use hickory_resolver::proto::rr::{Name, Record, RecordType};
 use hickory_resolver::proto::serialize::binary::{BinDecodable, BinDecoder, DecodeError};
 use hyperverge_protocol::outcome::Reason;
 
-/// Why a message is no answer to the query.
+/// The reason that a message is not a valid response to the query.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Mismatch {
-    /// It answers another query, or none.
+    /// The message is not a response to this query.
     Stray(&'static str),
-    /// It answers the query, but breaks the protocol.
+    /// The message matches the query, but violates the protocol.
     Malformed(String),
 }
 
 impl Mismatch {
-    /// The failure if only the server `shown` can have sent this.
+    /// Converts the error into a check failure, for when the message can only have come from the
+    /// server.
     pub(super) fn failure(self, shown: &str) -> Failure {
         let what = match self {
             Self::Stray(what) => what.to_owned(),
@@ -42,14 +45,14 @@ impl Mismatch {
     }
 }
 
-/// An answer to the query, whose records have not been read yet.
+/// A response that matches the query, but whose records have not been parsed yet.
 pub(super) struct Opened<'a> {
     header: Header,
-    /// Positioned after the question section.
+    /// A decoder positioned just after the question section.
     records: BinDecoder<'a>,
 }
 
-/// The content of an answer.
+/// The parsed sections of a response.
 pub(super) struct Sections {
     pub(super) metadata: Metadata,
     pub(super) answers: Vec<Record>,
@@ -57,8 +60,8 @@ pub(super) struct Sections {
 }
 
 impl<'a> Opened<'a> {
-    /// Checks that `bytes` answer `question`, which was sent as the message `sent`. Quick checks
-    /// come first, because anybody may send garbage.
+    /// Checks that `bytes` is a response to `request`, the encoded form of `question`. Cheap checks
+    /// come first, because anyone can send garbage.
     pub(super) fn read(
         bytes: &'a [u8],
         sent: &[u8],
@@ -67,6 +70,7 @@ impl<'a> Opened<'a> {
         if bytes.get(ID) != sent.get(ID) {
             return Err(Mismatch::Stray("answered with another id than the question's"));
         }
+
         let mut decoder = BinDecoder::new(bytes);
         let header = Header::read(&mut decoder)
             .map_err(|_| Mismatch::malformed("sent less than the header of an answer"))?;
@@ -75,8 +79,9 @@ impl<'a> Opened<'a> {
         {
             return Err(Mismatch::malformed("sent a message that is not an answer"));
         }
+
         match header.counts.queries {
-            // A server that could not read the query does not repeat it.
+            // A server that couldn't parse the query may omit the question section.
             0 if header.metadata.response_code != ResponseCode::NoError
                 && header.counts.answers == 0 => {}
             0 => return Err(Mismatch::malformed("answered without the question")),
@@ -91,7 +96,7 @@ impl<'a> Opened<'a> {
         Ok(Self { header, records: decoder })
     }
 
-    /// Whether the answer was truncated.
+    /// Returns `true` if the TC (truncated) flag is set.
     pub(super) fn truncated(&self) -> bool {
         self.header.metadata.truncation
     }
@@ -111,13 +116,14 @@ impl<'a> Opened<'a> {
     }
 }
 
-/// The upper bits of the response code (RFC 6891, section 6.1.3), unless unreadable data comes
-/// before them in the additional section.
+/// Finds the extended response code bits in the additional section (RFC 6891, section 6.1.3). Stops
+/// at the first record that can't be parsed.
 fn upper_code(decoder: &mut BinDecoder<'_>, records: u16) -> Option<u8> {
     (0..records).map_while(|_| additional(decoder).ok()).flatten().next()
 }
 
-/// Skips one record, whatever its data is. Returns the upper bits if it has them.
+/// Consumes one record without parsing its data. Returns the extended response code bits if it is
+/// an OPT record.
 fn additional(decoder: &mut BinDecoder<'_>) -> Result<Option<u8>, DecodeError> {
     let owner = Name::read(decoder)?;
     let kind = RecordType::read(decoder)?;

@@ -1,12 +1,12 @@
-//! `kind: dns`: one query, and the expectations about its answer.
+//! `kind: dns`: sends one query and evaluates the response.
 //!
-//! A check needs the server's own message and its arrival time. So this is a simple client and not
-//! a resolver: it sends one query, follows no referral and caches nothing. A library only encodes
-//! and decodes the messages.
+//! A check needs the server's exact response and its arrival time, so this is a minimal client
+//! rather than a resolver. It doesn't follow referrals or cache anything, and only uses a library
+//! to encode and decode messages.
 //!
-//! Each transport has a file that turns a [`query::Question`] into a [`answer::Reply`]: `udp.rs`,
-//! `stream.rs` for TCP and TLS, `https.rs` and `quic.rs`. To add one, add a variant to
-//! `DnsTransport`, a file, and an arm to [`DnsProbe::ask`].
+//! Each transport has a module that turns a [`query::Question`] into a [`answer::Reply`]: `udp.rs`,
+//! `stream.rs` (TCP and TLS), `https.rs` and `quic.rs`. To add a transport, add a `DnsTransport`
+//! variant, a module, and a match arm in [`DnsProbe::query`].
 
 mod answer;
 mod https;
@@ -46,17 +46,18 @@ pub use server::NameServers;
 /// Response codes of servers that do not support EDNS (RFC 6891, section 7).
 const EDNS_REFUSED: [&str; 2] = ["FORMERR", "NOTIMP"];
 
-/// A prepared monitor of this kind.
+/// The probe for `kind: dns` monitors.
 #[derive(Debug)]
 pub struct DnsProbe {
     question: Question,
-    /// The query for a server that refuses EDNS. `None` if the monitor expects the refusal.
+    /// The query to retry with if the server rejects EDNS. `None` if the monitor expects that
+    /// rejection.
     plain: Option<Question>,
-    /// The requested name, for messages.
+    /// The queried name, for use in messages.
     target: String,
     server: Server,
     transport: DnsTransport,
-    /// `Some` exactly if the transport is encrypted.
+    /// Set if and only if the transport is encrypted.
     tls: Option<TlsClient>,
     route: Route,
     family: Family,
@@ -73,6 +74,7 @@ impl Probe for DnsProbe {
         if let Server::System = server {
             own::may_ask(&question, &context.0.egress)?;
         }
+
         let refusal_is_good =
             spec.expect.rcode.iter().any(|code| EDNS_REFUSED.contains(&code.as_str()));
         let plain = (!refusal_is_good).then(|| question.plain()).transpose();
@@ -96,18 +98,20 @@ impl Probe for DnsProbe {
         let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut deadline = Deadline::new(end, self.timeout, timer);
         let mut seen = Observation::bare(Outcome::Ok, None, "");
+
         let asked = Box::pin(self.ask(&self.question, context, &mut deadline, &mut seen)).await;
         let asked = match (asked, &self.plain) {
             (Ok(refusal), Some(plain)) if EDNS_REFUSED.contains(&refusal.facts.rcode.as_str()) => {
                 match Box::pin(self.ask(plain, context, &mut deadline, &mut seen)).await {
-                    // If the server answers neither query, its first refusal counts. Failures of
-                    // this host, or of its policy, do not accuse the target.
+                    // If the retry gets no response, report the original rejection. Local and
+                    // policy errors pass through, so that the target isn't blamed for them.
                     Err(failure) if failure.outcome == Outcome::Fail => Ok(refusal),
                     again => again,
                 }
             }
             (asked, _) => asked,
         };
+
         let took = since(started);
         let judged = asked
             .and_then(|reply| self.conclude(context, reply, &mut seen))
@@ -130,7 +134,7 @@ impl DnsProbe {
         Ok(self.judge.judge(seen, &answer, context.0.time.unix_ms())?)
     }
 
-    /// Sends the query to the right server.
+    /// Sends the query using the configured server and transport.
     async fn ask(
         &self,
         question: &Question,
@@ -179,7 +183,7 @@ impl DnsProbe {
         }
     }
 
-    /// Connects to `named`, and makes a TLS handshake.
+    /// Connects to `server` and performs a TLS handshake.
     async fn secure(
         &self,
         context: &ProbeContext,
@@ -195,7 +199,8 @@ impl DnsProbe {
         Ok(secured.stream)
     }
 
-    /// Queries `servers`, which the policy allows. The first answer counts.
+    /// Races the query across `servers`, which must already have passed the egress policy. The
+    /// first response wins.
     async fn ask_any(
         &self,
         question: &Question,
@@ -206,6 +211,7 @@ impl DnsProbe {
         if let [only] = servers {
             return self.ask_one(question, *only, deadline, seen).await;
         }
+
         let (began, end) = (clock::monotonic(), deadline.end());
         let ask = |server| async move {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
@@ -214,6 +220,7 @@ impl DnsProbe {
             let asked = self.ask_one(question, server, &mut deadline, &mut seen).await;
             asked.map(|reply| (reply, seen)).map_err(Lost::Next)
         };
+
         let mut race = Race::default();
         match race.run(servers.iter().copied().take(limits::CONNECT_ADDRESSES), ask).await {
             Ok((reply, by)) => {
@@ -232,7 +239,7 @@ impl DnsProbe {
         }
     }
 
-    /// Queries one server, and again over TCP if its datagram was truncated.
+    /// Queries one server, retrying over TCP if the UDP response is truncated.
     async fn ask_one(
         &self,
         question: &Question,
@@ -246,6 +253,7 @@ impl DnsProbe {
         {
             return Ok(reply);
         }
+
         let began = clock::monotonic();
         let connected = connect_judged(server, deadline).await;
         let took = connected.as_ref().map_or_else(|_| since(began), |connected| connected.took);
@@ -276,7 +284,8 @@ fn tls_client(context: &ProbeContext, spec: &MonitorSpec) -> Result<Option<TlsCl
     Ok(Some(context.0.tls.client(&spec.tls, spec.tls.verify, protocols)?))
 }
 
-/// This cannot happen, because the probe was prepared with its transport.
+/// The failure for missing transport state. This should be unreachable, because `prepare` sets up
+/// the transport.
 fn not_set_up() -> Failure {
     Failure::unsupported(Reason::AgentFault, "the transport of this check is not set up")
 }

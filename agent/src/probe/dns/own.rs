@@ -1,8 +1,9 @@
-//! Queries the host's own name servers.
+//! Queries the system's name servers.
 //!
-//! They belong to this host, so their failures never accuse the target ([`own_servers`]). They may
-//! know names of internal networks. So if the policy refuses an address in an answer, the answer is
-//! not reported, as for a check that would connect to it ([`crate::probe::route`]).
+//! These servers belong to the agent's host, so their failures are never blamed on the target (see
+//! [`own_servers`]). They may also resolve internal names, so a response is withheld if it contains
+//! an address that the egress policy forbids, just as for a check that connects to it (see
+//! [`crate::probe::route`]).
 
 use super::answer::Reply;
 use super::query::Question;
@@ -20,21 +21,21 @@ use std::pin::pin;
 use std::time::Instant;
 
 const NOERROR: &str = "NOERROR";
-/// Response codes of a server that works.
+/// Response codes that show that the server is working.
 const SERVED: [&str; 2] = [NOERROR, "NXDOMAIN"];
-/// Response codes that a server may also send because of its own problems.
+/// Response codes that may be caused by the server itself rather than the queried name.
 const DOUBTFUL: [&str; 2] = ["SERVFAIL", "REFUSED"];
 
-/// Checks that the host's servers may be queried. If the name stands for an address, the policy
-/// must allow that address.
+/// Checks that `question` may be sent to the system's name servers. A reverse lookup requires the
+/// egress policy to allow its address.
 pub(super) fn may_ask(question: &Question, egress: &EgressPolicy) -> Result<(), Failure> {
     let judged = question.address().map_or(Ok(()), |address| egress.judge(address));
-    // The monitor itself names the address, so the message may repeat it.
+    // The address comes from the monitor, so it is safe to include in the message.
     judged.map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))
 }
 
 impl DnsProbe {
-    /// Queries the host's own name servers.
+    /// Queries the system's name servers.
     pub(super) async fn ask_own(
         &self,
         question: &Question,
@@ -56,6 +57,7 @@ impl DnsProbe {
             }
             Err(failure) => return Err(of_ours(failure)),
         };
+
         let code = reply.facts.rcode.as_str();
         if SERVED.contains(&code) {
             own.last.note();
@@ -64,16 +66,17 @@ impl DnsProbe {
         {
             return Err(own_servers::useless());
         }
+
         context.0.egress.judge_all(&reply.addresses).map_err(|rule| {
-            // The length of the answer and the server's address are not reported either.
+            // Also withhold the response size and the server's address.
             (seen.body_bytes, seen.address) = (0, None);
             refused_name(&self.target, &rule)
         })?;
         Ok(reply)
     }
 
-    /// Whether the server that answered works in general. It is queried itself, because the other
-    /// servers of this host prove nothing about it.
+    /// Returns `true` if the server that responded can answer other queries. It is tested directly,
+    /// because the health of the host's other servers says nothing about it.
     async fn serves_others(
         &self,
         context: &ProbeContext,
@@ -90,18 +93,19 @@ impl DnsProbe {
                 true
             }
             Ok(false) => false,
-            // The check's time is over, so the latest answers decide.
+            // The check ran out of time, so rely on whether any server has responded recently.
             Err(_) => !last.is_long_ago(began_ms),
         }
     }
 }
 
-/// Whether any of `servers` answers a query that needs no other server.
+/// Returns `true` if any of `servers` answers a root NS query, which needs no upstream server.
 async fn answers_at_all(servers: &[SocketAddr], end: Instant, timeout: Span) -> bool {
     let Ok(question) = Question::of_root() else { return false };
     if servers.is_empty() {
         return false;
     }
+
     let asking = servers.iter().take(limits::CONNECT_ADDRESSES).map(|server| {
         let question = &question;
         Box::pin(async move {
@@ -109,7 +113,7 @@ async fn answers_at_all(servers: &[SocketAddr], end: Instant, timeout: Span) -> 
             let mut deadline = Deadline::new(end, timeout, timer);
             let mut unseen = Observation::bare(Outcome::Ok, None, "");
             match udp::ask(question, *server, &mut deadline, &mut unseen).await {
-                // A truncated answer is not a refusal.
+                // A truncated response (`None`) also shows that the server is working.
                 Ok(reply) if reply.as_ref().is_none_or(|it| it.facts.rcode == NOERROR) => Ok(()),
                 _ => Err(()),
             }
@@ -118,8 +122,8 @@ async fn answers_at_all(servers: &[SocketAddr], end: Instant, timeout: Span) -> 
     futures_util::future::select_ok(asking).await.is_ok()
 }
 
-/// A failure to reach the host's own name servers does not accuse the target. A missing answer may
-/// still be due to the name.
+/// Reports a failure to connect to the system's name servers as an agent fault. Query timeouts are
+/// unchanged, because the queried name may be the cause.
 fn of_ours(failure: Failure) -> Failure {
     match failure.reason {
         Reason::ConnectRefused

@@ -1,4 +1,4 @@
-//! The query of a monitor, which is encoded once.
+//! Builds a monitor's DNS query, which is encoded once and reused.
 
 use crate::clock;
 use crate::probe::limits;
@@ -9,10 +9,10 @@ use hyperverge_protocol::monitor::{self, DnsOptions};
 use rand::RngExt;
 use std::net::IpAddr;
 
-/// Position of the message's id.
+/// Byte range of the ID in a DNS message.
 pub(super) const ID: std::ops::Range<usize> = 0..2;
 
-/// A query and its message.
+/// A DNS query and its encoded message.
 #[derive(Debug)]
 pub(super) struct Question {
     pub(super) query: Query,
@@ -20,7 +20,7 @@ pub(super) struct Question {
     message: Vec<u8>,
 }
 
-/// Why a query cannot be made.
+/// An error building a DNS query.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum QuestionError {
     #[error("target {0}")]
@@ -30,7 +30,8 @@ pub(super) enum QuestionError {
 }
 
 impl Question {
-    /// `target` is a name. For PTR it may also be an address, which becomes a name.
+    /// Builds a query for the domain name `target`. For PTR queries, `target` may be an IP address,
+    /// which is converted to its reverse name.
     pub(super) fn new(target: &str, options: &DnsOptions) -> Result<Self, QuestionError> {
         let name: DomainName = match target.parse::<IpAddr>() {
             Ok(address) if options.record == monitor::RecordType::Ptr => {
@@ -47,12 +48,12 @@ impl Question {
         )
     }
 
-    /// The same query without EDNS, for servers that refuse it (RFC 6891, section 7).
+    /// Returns a copy of the query without EDNS, for servers that reject it (RFC 6891, section 7).
     pub(super) fn plain(&self) -> Result<Self, QuestionError> {
         Self::of(self.query.clone(), self.recursion, None)
     }
 
-    /// The query for the root's name servers, which every name server can answer.
+    /// Builds a query for the root NS records, which every name server can answer.
     pub(super) fn of_root() -> Result<Self, QuestionError> {
         Self::of(Query::query(Name::root(), RecordType::NS), true, Some(edns()))
     }
@@ -66,15 +67,15 @@ impl Question {
         Ok(Self { query, recursion, message })
     }
 
-    /// The address that the requested name stands for, if it does (RFC 1035, section 3.5; RFC 3596,
-    /// section 2.5). The name of a network does not count.
+    /// Returns the IP address if this is a reverse lookup of a single address rather than a network
+    /// (RFC 1035, section 3.5; RFC 3596, section 2.5).
     pub(super) fn address(&self) -> Option<IpAddr> {
         let name = self.query.name();
         let network = name.parse_arpa_name().ok()?;
         (network.prefix_len() == network.max_prefix_len()).then(|| network.addr())
     }
 
-    /// The message with a random id, which nobody can guess.
+    /// Returns the encoded message with an unpredictable ID.
     pub(super) fn with_random_id(&self) -> Vec<u8> {
         let id: [u8; 2] = clock::rng().random();
         let mut message = self.message.clone();
@@ -82,13 +83,13 @@ impl Question {
         message
     }
 
-    /// The message with id 0, for transports that match answers themselves (RFC 8484, section 4.1;
-    /// RFC 9250, section 4.2.1).
+    /// Returns the encoded message with ID 0, for transports that match responses themselves (RFC
+    /// 8484, section 4.1; RFC 9250, section 4.2.1).
     pub(super) fn with_id_0(&self) -> Vec<u8> {
         self.message.clone()
     }
 
-    /// Whether `other` is the same query. Names ignore case.
+    /// Returns `true` if `other` is the same query. Names are compared case-insensitively.
     pub(super) fn is(&self, other: &Query) -> bool {
         other.name() == self.query.name()
             && other.query_type() == self.query.query_type()
@@ -96,14 +97,14 @@ impl Question {
     }
 }
 
-/// Tells the server how large a datagram may be.
+/// Returns EDNS options that advertise the maximum UDP payload size.
 fn edns() -> Edns {
     let mut edns = Edns::new();
     edns.set_max_payload(limits::DNS_UDP_PAYLOAD);
     edns
 }
 
-/// The library's value for a record type.
+/// Converts a monitor's record type to hickory's equivalent.
 fn record_type(record: monitor::RecordType) -> RecordType {
     use monitor::RecordType as Ours;
     match record {

@@ -1,4 +1,4 @@
-//! Sends a query in a stream of a QUIC connection (RFC 9250).
+//! DNS over QUIC (RFC 9250).
 
 use super::answer::Reply;
 use super::query::Question;
@@ -11,11 +11,11 @@ use crate::probe::limits;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use quinn::{Connection, ConnectionError, ReadError, RecvStream, WriteError};
 
-/// Why there is no complete answer.
+/// The reason that a complete response was not received.
 enum Broken {
-    /// The server ended the stream or the connection.
+    /// The server closed the stream or the connection.
     Ended,
-    /// The connection sends no more data.
+    /// The connection's idle timeout expired.
     Silent,
 }
 
@@ -59,7 +59,7 @@ impl Broken {
     }
 }
 
-/// Sends the query over `connection`. `shown` is the server's name in messages.
+/// Sends the query over `connection`. `display_name` identifies the server in messages.
 pub(super) async fn ask(
     question: &Question,
     connection: &Connection,
@@ -69,24 +69,27 @@ pub(super) async fn ask(
 ) -> Result<Reply, Failure> {
     let sent = question.with_id_0();
     let mut answer = Vec::with_capacity(limits::DNS_UDP_BYTES);
+
     let began = clock::monotonic();
     let first = deadline.within(Phase::Processing, begin(connection, &sent, &mut answer)).await;
     add(&mut seen.phases.processing, since(began));
     let mut stream = first
         .map_err(|_| unanswered(shown))?
         .map_err(|broken| broken.failure(shown, Reason::ResetProcessing, "without answering"))?;
+
     let began = clock::monotonic();
     let rest = deadline.within(Phase::Transfer, read_rest(&mut stream, &mut answer)).await;
     add(&mut seen.phases.transfer, since(began));
     rest?.map_err(|broken| {
         broken.failure(shown, Reason::ResetTransfer, "in the middle of its answer")
     })?;
+
     let message = &answer[LENGTH..wanted(&answer)];
     seen.body_bytes = message.len() as u64;
     Reply::read(message, &sent, question).map_err(|mismatch| mismatch.failure(shown))
 }
 
-/// Opens a stream, sends the query, and waits for the first bytes of the answer.
+/// Opens a stream, sends the query, and waits for the first bytes of the response.
 async fn begin(
     connection: &Connection,
     sent: &[u8],
@@ -94,7 +97,7 @@ async fn begin(
 ) -> Result<RecvStream, Broken> {
     let (mut sending, mut receiving) = connection.open_bi().await?;
     sending.write_all(&framed(sent)).await?;
-    // The end of the stream marks the end of the query, and leaves together with it.
+    // Finish the stream to mark the end of the query, so that the FIN is sent along with it.
     sending.finish().map_err(|_| Broken::Ended)?;
     read_some(&mut receiving, answer).await?;
     Ok(receiving)

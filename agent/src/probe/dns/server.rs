@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use url::Url;
 
-/// The host's own name servers, in their order.
+/// The system's name servers, in their configured order.
 #[derive(Debug)]
 pub struct NameServers {
     servers: Watched<Result<Vec<SocketAddr>, String>>,
@@ -21,17 +21,17 @@ pub struct NameServers {
 }
 
 impl NameServers {
-    /// Reads them from the host's configuration (resolv.conf). Notes each answer in `last`.
+    /// Reads the name servers from `resolv.conf`. Their responses are recorded in `last_response`.
     pub fn of_host(last: LastAnswer) -> Self {
         Self { servers: Watched::new(&[Path::new(RESOLV_CONF)], configured), last }
     }
 
-    /// Uses these servers instead.
+    /// Uses a fixed list of servers instead of `resolv.conf`.
     pub fn new(servers: Vec<SocketAddr>) -> Self {
         Self { servers: Watched::fixed(Ok(servers), configured), last: LastAnswer::default() }
     }
 
-    /// The servers of a `family`. It is a failure of this host if there are none.
+    /// Returns the servers in the given address family, or an agent fault if there are none.
     pub(super) fn of_family(&self, family: Family) -> Result<Vec<SocketAddr>, Failure> {
         let fault = |what: &str| {
             let message = format!("the agent's host has no {what}");
@@ -62,35 +62,36 @@ fn configured(file: &Path) -> Result<Vec<SocketAddr>, String> {
 /// Which server to query.
 #[derive(Debug)]
 pub(super) enum Server {
-    /// The host's own name servers. They are allowed at any address, because the host sends all its
-    /// lookups to them.
+    /// The system's name servers. They are exempt from the egress policy, because the host already
+    /// sends all lookups to them.
     System,
     Named(Box<Named>),
 }
 
-/// A server that the monitor names. It follows the egress policy like any target.
+/// A name server specified by the monitor. Like any target, it is subject to the egress policy.
 #[derive(Debug)]
 pub(super) struct Named {
     pub(super) destination: Destination,
     pub(super) port: u16,
-    /// The name that its certificate must have.
+    /// The name to verify the server's certificate against.
     pub(super) server_name: ServerName<'static>,
-    /// Host and port for messages.
+    /// The `host:port` to show in messages.
     pub(super) shown: String,
-    /// The URL for queries over HTTPS. `None` for other transports.
+    /// The DNS over HTTPS endpoint, or `None` for other transports.
     pub(super) resource: Option<Resource>,
 }
 
-/// The path for queries over HTTPS, unless the URL of the server has one.
+/// The DNS over HTTPS path to use if the server's URL doesn't specify one.
 const HTTPS_PATH: &str = "/dns-query";
 
 impl Server {
-    /// Reads the server in `options`.
+    /// Parses the server in `options`, and checks it against the egress policy.
     pub(super) fn new(options: &DnsOptions, egress: &EgressPolicy) -> Result<Self, Failure> {
         let unusable = |rule: &dyn std::fmt::Display| {
             Failure::unsupported(Reason::UnsupportedSpec, format!("dns.server {rule}"))
         };
         let Some(text) = &options.server else { return Ok(Self::System) };
+
         let (url, port) = if options.transport == DnsTransport::Https && text.contains("://") {
             let url = parse_url(text).map_err(|rule| unusable(&rule))?;
             let port = url.port_or_known_default();
@@ -101,6 +102,7 @@ impl Server {
             (https_url(endpoint.url, port).ok_or_else(|| unusable(&"must name a host"))?, port)
         };
         let port = port.unwrap_or(options.transport.port());
+
         let destination = egress
             .judge_url_host(&url)
             .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
@@ -115,7 +117,7 @@ impl Server {
     }
 }
 
-/// The URL for queries over HTTPS, at the host of `url`.
+/// Builds the default DNS over HTTPS URL for the host in `url`.
 fn https_url(mut url: Url, port: Option<u16>) -> Option<Url> {
     url.set_scheme("https").ok()?;
     url.set_port(port).ok()?;
@@ -127,7 +129,7 @@ fn https_url(mut url: Url, port: Option<u16>) -> Option<Url> {
 mod tests {
     use super::*;
 
-    /// A metadata service that is the host's name server too, as on Google Cloud.
+    /// A metadata service address that also acts as the host's name server, as on Google Cloud.
     const BOTH: &str = "169.254.169.254";
 
     #[test]

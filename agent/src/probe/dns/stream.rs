@@ -1,5 +1,5 @@
-//! Sends a query over a stream, which is TCP or TLS (RFC 1035, section 4.2.2; RFC 7766; RFC 7858).
-//! Each message has a prefix of two bytes with its length.
+//! DNS over TCP or TLS (RFC 1035, section 4.2.2; RFC 7766; RFC 7858). Each message has a two-byte
+//! length prefix.
 
 use super::answer::Reply;
 use super::query::Question;
@@ -15,10 +15,9 @@ use std::io;
 use std::time::Instant;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Bytes of the prefix with the length.
 pub(super) const LENGTH: usize = 2;
 
-/// Sends the query over `stream`. `shown` is the server's name in messages.
+/// Sends the query over `stream`. `display_name` identifies the server in messages.
 pub(super) async fn ask(
     question: &Question,
     mut stream: impl Stamped,
@@ -40,6 +39,7 @@ pub(super) async fn ask(
             });
         }
     };
+
     let mut answer = Vec::with_capacity(limits::DNS_UDP_BYTES);
     let first = deadline.within(Phase::Processing, stream.read_buf(&mut answer)).await;
     let arrived = arrived(&stream, began);
@@ -51,6 +51,7 @@ pub(super) async fn ask(
         Ok(Ok(0)) => return Err(closed(shown, Reason::ResetProcessing, what)),
         Ok(Ok(_)) => {}
     }
+
     let rest = deadline.within(Phase::Transfer, read_rest(&mut stream, &mut answer)).await;
     let last = match rest {
         Ok(Ok(())) => self::arrived(&stream, arrived),
@@ -61,23 +62,24 @@ pub(super) async fn ask(
         let what = "closed the connection in the middle of its answer";
         broken(shown, &error, Reason::ResetTransfer, what)
     })?;
+
     let message = &answer[LENGTH..wanted(&answer)];
     seen.body_bytes = message.len() as u64;
     Reply::read(message, &sent, question).map_err(|mismatch| mismatch.failure(shown))
 }
 
-/// The failure if no answer came in time.
+/// Returns the failure for a query that timed out.
 pub(super) fn unanswered(shown: &str) -> Failure {
     Failure::target(Reason::DnsTimeout, format!("{shown} did not answer"))
 }
 
-/// When the last data arrived, but not before `earliest`.
+/// Returns when data last arrived, or the current time if that is unknown or before `earliest`.
 fn arrived(stream: &impl Stamped, earliest: Instant) -> Instant {
     stream.arrived().filter(|at| *at >= earliest).unwrap_or_else(clock::monotonic)
 }
 
-/// A message with its prefix, so that both leave in one segment. Queries are always short enough
-/// for it.
+/// Prepends the length prefix, so that it is sent in the same segment as the message. Queries are
+/// always short enough for a 16-bit length.
 pub(super) fn framed(message: &[u8]) -> Vec<u8> {
     let length = u16::try_from(message.len()).unwrap_or(u16::MAX);
     [&length.to_be_bytes(), message].concat()
@@ -88,8 +90,8 @@ async fn write(stream: &mut impl Stamped, message: &[u8]) -> io::Result<()> {
     stream.flush().await
 }
 
-/// The total length of the answer that begins with `read`, or that of its prefix if it is not
-/// complete. At most 65,537.
+/// Returns the total length of the frame that starts with `received` (at most 65,537), or the
+/// prefix length if the prefix is incomplete.
 pub(super) fn wanted(read: &[u8]) -> usize {
     match read {
         [high, low, ..] => LENGTH + usize::from(u16::from_be_bytes([*high, *low])),
@@ -97,7 +99,8 @@ pub(super) fn wanted(read: &[u8]) -> usize {
     }
 }
 
-/// Reads until the answer is complete. Allocates memory as data arrives, not as announced.
+/// Reads the rest of the response. The buffer grows as data arrives, rather than trusting the
+/// announced length.
 async fn read_rest(stream: &mut impl Stamped, answer: &mut Vec<u8>) -> io::Result<()> {
     while answer.len() < wanted(answer) {
         let missing = wanted(answer) - answer.len();

@@ -1,8 +1,8 @@
-//! Sends a query in one datagram.
+//! DNS over UDP.
 //!
-//! The socket is connected, so the kernel drops data of other senders, and reports if nobody
-//! listens at the server. The port and the id are random, so only somebody on the path could forge
-//! an answer. Nothing is sent twice.
+//! The socket is connected, so the kernel drops datagrams from other senders and reports a closed
+//! port. The source port and query ID are random, so only an on-path attacker could forge a
+//! response. Queries are never retransmitted.
 
 use super::answer::Reply;
 use super::message::Mismatch;
@@ -17,7 +17,7 @@ use crate::probe::limits;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use std::net::SocketAddr;
 
-/// Queries `server`. Returns `None` if its answer was truncated.
+/// Queries `server`. Returns `None` if the response was truncated.
 pub(super) async fn ask(
     question: &Question,
     server: SocketAddr,
@@ -28,6 +28,7 @@ pub(super) async fn ask(
     let sent = question.with_random_id();
     let began = clock::monotonic();
     socket.socket().send(&sent).await.map_err(|error| refusal(server, &error))?;
+
     let mut strays = Strays::default();
     let receiving = receive(&mut socket, server, &sent, question, &mut strays);
     let received = deadline.within(Phase::Processing, receiving).await;
@@ -36,12 +37,13 @@ pub(super) async fn ask(
         _ => clock::monotonic(),
     };
     add(&mut seen.phases.processing, ended.saturating_duration_since(began));
+
     let (reply, arrival) = received.unwrap_or_else(|_| Err(strays.silence(server)))?;
     seen.body_bytes = arrival.bytes as u64;
     Ok(reply)
 }
 
-/// Datagrams that did not answer the query.
+/// Tracks received datagrams that were not responses to the query.
 #[derive(Debug, Default)]
 struct Strays {
     count: u32,
@@ -49,7 +51,7 @@ struct Strays {
 }
 
 impl Strays {
-    /// The failure if no answer came in time. It mentions other datagrams.
+    /// Returns the failure for a timeout, mentioning any unrelated datagrams that arrived.
     fn silence(self, server: SocketAddr) -> Failure {
         match self.last {
             None => Failure::target(Reason::DnsTimeout, format!("{server} did not answer")),
@@ -64,7 +66,7 @@ impl Strays {
     }
 }
 
-/// Waits for the answer, and ignores everything else.
+/// Waits for the response, ignoring unrelated datagrams.
 async fn receive(
     socket: &mut DatagramSocket,
     server: SocketAddr,

@@ -1,4 +1,4 @@
-//! The HTTP requests of `kind: domain`.
+//! HTTP requests for domain checks.
 
 use crate::probe::deadline::{Deadline, timed};
 use crate::probe::failure::Failure;
@@ -9,7 +9,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Observation;
 use std::time::Duration;
 
-/// The body of the answer to `call`.
+/// Sends an HTTP request and returns the response body.
 pub(super) async fn body(
     context: &ProbeContext,
     check: &CheckId<'_>,
@@ -24,7 +24,7 @@ pub(super) async fn body(
     Ok(session.take_answer().body)
 }
 
-/// The list at `url`, or why it is missing. The request says nothing about the monitor.
+/// Downloads the registry list from `url`. The request doesn't identify the monitor.
 pub(super) async fn list(
     context: &ProbeContext,
     check: &CheckId<'_>,

@@ -1,4 +1,4 @@
-//! `kind: domain`: until when a domain is registered, as its registry says (RDAP).
+//! `kind: domain`: checks when a domain's registration expires, by querying its registry over RDAP.
 
 mod fetch;
 mod registration;
@@ -19,11 +19,11 @@ use registration::{Registration, registered_name};
 const DAY_MS: i64 = 86_400_000;
 const NOT_FOUND: u16 = 404;
 
-/// A prepared monitor of this kind.
+/// The probe for `kind: domain` monitors.
 #[derive(Debug)]
 pub struct DomainProbe {
     name: String,
-    /// The request to the registry, without its URL.
+    /// Template for the RDAP request. The URL is filled in for each check.
     call: MonitorSpec,
     judge: Judge,
 }
@@ -37,6 +37,7 @@ impl Probe for DomainProbe {
         let judge = Judge::new(spec).map_err(|rule| unsupported(rule.to_string()))?;
         let host = parse_endpoint(&spec.target).map_err(|rule| unsupported(rule.to_string()))?;
         let name = registered_name(host.url.domain().unwrap_or_default().trim_end_matches('.'));
+
         let mut call = spec.clone();
         call.kind = Kind::Http;
         let accept = ("accept".to_owned(), "application/rdap+json".to_owned());
@@ -70,6 +71,7 @@ impl DomainProbe {
         let server = server.ok_or_else(|| {
             unsupported(format!("nobody is known to answer for {name}: set domain.server"))
         })?;
+
         let mut call = self.call.clone();
         call.target = format!("{}/domain/{name}", server.trim_end_matches('/'));
         let not_rdap =
@@ -80,14 +82,17 @@ impl DomainProbe {
                 format!("nobody has registered {name}"),
             )
         };
-        // A failure of the registry says nothing about the domain.
+
+        // Report registry errors as unsupported, because they don't indicate a problem with the
+        // domain.
         match fetch::body(context, check, &call, deadline, seen).await {
             Ok(body) => match serde_json::from_slice::<Registration>(&body) {
                 Ok(found) if found.is_of_domain() => Ok(found),
                 Ok(Registration { error_code: Some(NOT_FOUND), .. }) => Err(absent()),
                 _ => Err(not_rdap()),
             },
-            // A page of HTML comes from a web server that does not know the path.
+            // An HTML 404 page means that the server doesn't serve RDAP at this path, not that the
+            // domain is unregistered.
             Err(_) if seen.status == Some(NOT_FOUND) => {
                 Err(if seen.sample.trim_ascii_start().starts_with(b"<") {
                     not_rdap()
@@ -112,13 +117,14 @@ impl DomainProbe {
             let facts = &mut seen.details_mut().facts;
             facts.add(&domain::EXPIRES, FactValue::Text(text.to_owned()));
             facts.add(&domain::DAYS_LEFT, FactValue::Number(days));
-            // The day in the registry's own time zone.
+            // Take the date from the original string, to keep it in the registry's time zone.
             let date = text.get(.."2026-01-31".len()).unwrap_or(text);
             match days {
                 ..0 => (days, format!("the registration of {name} has ended on {date}")),
                 _ => (days, format!("the registration of {name} ends on {date}, in {days} day(s)")),
             }
         });
+
         let ends_within = |limit: u32| end.as_ref().filter(|(days, _)| *days < i64::from(limit));
         if let Some((_, message)) = ends_within(options.expect_days) {
             return Err(Failure::target(Reason::Of(&domain::ENDS), message.as_str()));
@@ -134,6 +140,7 @@ impl DomainProbe {
             );
             return Err(Failure::unsupported(Reason::Response, message));
         }
+
         self.judge.judge(seen, &Answer::default(), now_ms)?;
         match ends_within(options.warn_days) {
             Some((_, message)) => {

@@ -1,16 +1,16 @@
-//! What a registry says about a domain (RFC 9083).
+//! RDAP domain responses (RFC 9083).
 
 use hyperverge_protocol::date::parse_rfc3339;
 use serde::Deserialize;
 
-/// States in which a domain does not resolve (RFC 8056), without spaces.
+/// Statuses in which a domain does not resolve (RFC 8056), normalised to have no spaces.
 const SUSPENDED: [&str; 5] =
     ["clienthold", "serverhold", "redemptionperiod", "pendingrestore", "pendingdelete"];
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Registration {
-    /// Some servers send their error with the status 200.
+    /// Set in error responses, which some servers send with HTTP 200.
     pub(super) error_code: Option<u16>,
     ldh_name: Option<String>,
     status: Option<Vec<String>>,
@@ -25,13 +25,14 @@ struct Event {
 }
 
 impl Registration {
-    /// Whether it describes a domain, and is not just any JSON.
+    /// Returns `true` if the response describes a domain, rather than being an error or unrelated
+    /// JSON.
     pub(super) fn is_of_domain(&self) -> bool {
         self.error_code.is_none()
             && (self.ldh_name.is_some() || self.status.is_some() || self.events.is_some())
     }
 
-    /// The state that takes the domain out of the DNS, if it has one.
+    /// Returns the status that removes the domain from the DNS, if any.
     pub(super) fn suspension(&self) -> Option<&str> {
         let is_suspended = |status: &&String| {
             SUSPENDED.contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
@@ -39,7 +40,8 @@ impl Registration {
         self.status.iter().flatten().find(is_suspended).map(String::as_str)
     }
 
-    /// When it ends, as the registry writes it and in ms.
+    /// Returns the expiry date, both as the original string and in milliseconds since the Unix
+    /// epoch.
     pub(super) fn end(&self) -> Option<(&str, i64)> {
         let mut events = self.events.iter().flatten();
         let end = events.find(|event| event.event_action.eq_ignore_ascii_case("expiration"))?;
@@ -48,10 +50,10 @@ impl Registration {
     }
 }
 
-/// The domain that somebody has registered for `host`: `example.co.uk` for `www.example.co.uk`.
+/// Returns the registrable domain of `host`, such as `example.co.uk` for `www.example.co.uk`.
 pub(super) fn registered_name(host: &str) -> &str {
     let mut name = host;
-    // A private suffix such as `github.io` is itself registered.
+    // Skip private suffixes such as `github.io`, which are registered domains themselves.
     while let Some(suffix) =
         psl::suffix(name.as_bytes()).filter(|it| it.typ() == Some(psl::Type::Private))
     {

@@ -1,7 +1,7 @@
-//! Finds the RDAP server of a top-level domain (RFC 9224).
+//! Finds the RDAP server for a top-level domain (RFC 9224).
 //!
-//! The agent fetches IANA's list once a day, when a check needs it. Until then, and for top-level
-//! domains that the list lacks, the built-in copy counts.
+//! IANA's list is fetched on demand, once a day. A built-in copy is used until then, and for TLDs
+//! that are missing from the fetched list.
 
 use super::fetch;
 use crate::clock;
@@ -15,22 +15,22 @@ const BUILT_IN: &str = include_str!("registries.txt");
 const REFRESH_AFTER: Duration = Duration::from_secs(86_400);
 const RETRY_AFTER: Duration = Duration::from_secs(3_600);
 
-/// The list of registries that all checks of an agent share.
+/// The list of RDAP servers, shared by all of an agent's checks.
 #[derive(Debug)]
 pub(in crate::probe) struct Registries {
-    /// Where the list is published. `None` uses only the built-in one.
+    /// URL of the published list, or `None` to use only the built-in copy.
     url: Option<String>,
     fetched: Mutex<Fetched>,
 }
 
 #[derive(Debug, Default)]
 struct Fetched {
-    /// By top-level domain.
+    /// RDAP server URLs, keyed by top-level domain.
     servers: BTreeMap<String, String>,
     next_at: Option<Instant>,
 }
 
-/// Each service has its top-level domains and its servers.
+/// An RDAP bootstrap file. Each service is a list of TLDs and a list of server URLs.
 #[derive(Deserialize)]
 struct List {
     services: Vec<(Vec<String>, Vec<String>)>,
@@ -41,14 +41,17 @@ impl Registries {
         Self { url, fetched: Mutex::default() }
     }
 
-    /// Fetches the list if that is due, for at most `patience`.
+    /// Fetches the list if a refresh is due, giving up after `timeout`.
     pub(super) async fn refresh(
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
         patience: Duration,
     ) {
-        let Some(url) = self.url.as_deref().filter(|_| self.begin_refresh()) else { return };
+        let Some(url) = self.url.as_deref() else { return };
+        if !self.begin_refresh() {
+            return;
+        }
         let body = fetch::list(context, check, url, patience).await;
         let list = body.and_then(|body| {
             serde_json::from_slice::<List>(&body).map_err(|error| error.to_string())
@@ -62,13 +65,13 @@ impl Registries {
         }
     }
 
-    /// The server of the registry for `name`.
+    /// Returns the RDAP server URL for the domain `name`.
     pub(super) fn server(&self, name: &str) -> Option<String> {
         let top = name.rsplit('.').next()?;
         self.lock().servers.get(top).cloned().or_else(|| built_in(top))
     }
 
-    /// Whether a refresh is due. Other checks do not begin one meanwhile.
+    /// Returns `true` if a refresh is due, and claims it so that other checks don't start one too.
     fn begin_refresh(&self) -> bool {
         let (mut fetched, now) = (self.lock(), clock::monotonic());
         let is_due = fetched.next_at.is_none_or(|at| at <= now);

@@ -1,4 +1,5 @@
-//! `kind: flow`: a sequence of requests that share cookies and pass values on.
+//! `kind: flow`: a sequence of HTTP requests that share cookies and can use values from earlier
+//! responses.
 
 mod step;
 
@@ -15,7 +16,7 @@ use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason, StepRes
 use hyperverge_protocol::probes::{FactValue, flow};
 use step::Step;
 
-/// A prepared monitor of this kind.
+/// The probe for `kind: flow` monitors.
 #[derive(Debug)]
 pub struct FlowProbe {
     steps: Vec<Step>,
@@ -58,6 +59,7 @@ impl FlowProbe {
             if step.spec.cleanup {
                 deadline.reserve(limits::CLEANUP);
             }
+
             let (mut one, went) = step.run(context, check, session, deadline).await;
             let named = |it: Failure| {
                 it.with_context(Context::Step { number: number + 1, name: step.spec.name.clone() })
@@ -69,6 +71,7 @@ impl FlowProbe {
                 }
                 went => went,
             };
+
             let duration_ms = u64::try_from(one.phases.total().as_millis()).unwrap_or(u64::MAX);
             steps.push(StepResult {
                 name: step.spec.name.clone(),
@@ -76,10 +79,12 @@ impl FlowProbe {
                 failed: went.is_err(),
             });
             if step.spec.cleanup {
-                // It has time of its own, so it counts for neither latency nor timeout.
+                // Cleanup steps have a separate time allowance, so they don't count towards latency
+                // or the timeout.
                 one.phases = Phases::default();
             }
-            // The result is about the first failure, not about the clean-up after it.
+
+            // Keep reporting the first failure, even if a later cleanup step also fails.
             if let (Err(first), Err(_)) = (&mut ended, &went) {
                 *first = first
                     .clone()
@@ -90,12 +95,14 @@ impl FlowProbe {
                 passed += i64::from(ended.is_ok());
             }
         }
+
         let times: Vec<_> =
             steps.iter().map(|it| format!("{} {} ms", it.name, it.duration_ms)).collect();
         seen.details_mut().steps = steps;
         let facts = &mut seen.details_mut().facts;
         facts.add(&flow::PASSED, FactValue::Number(passed));
         facts.add(&flow::TIMES, FactValue::Text(times.join(", ")));
+
         let answer = Answer { values: Some(&session.values), ..Answer::default() };
         let found = self.judge.examine(seen, &answer, context.0.time.unix_ms());
         seen.details_mut().measurements = found.measurements;
@@ -110,7 +117,7 @@ impl FlowProbe {
     }
 }
 
-/// Adds the observation of one step to that of the flow.
+/// Merges one step's observation into the flow's overall observation.
 fn merge(all: &mut Observation, one: Observation) {
     for (phase, took) in [
         (&mut all.phases.resolve, one.phases.resolve),
@@ -121,6 +128,7 @@ fn merge(all: &mut Observation, one: Observation) {
     ] {
         add(phase, took);
     }
+
     if let Some(details) = one.details {
         let kept = all.details_mut();
         kept.tls = kept.tls.take().or(details.tls);

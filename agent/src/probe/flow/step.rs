@@ -1,4 +1,4 @@
-//! One step of a flow: its request, repeated while `until` is false.
+//! A single flow step: one request, repeated until its `until` condition holds.
 
 use crate::clock;
 use crate::probe::deadline::Deadline;
@@ -16,11 +16,11 @@ use url::Origin;
 #[derive(Debug)]
 pub(super) struct Step {
     pub(super) spec: FlowStep,
-    /// The request, with an `x` for each value that is not known yet.
+    /// The prepared request, with `x` substituted for placeholders whose values aren't known yet.
     call: HttpProbe,
-    /// The request with its placeholders, if it has any.
+    /// The request template, if it contains placeholders.
     text: Option<RequestText>,
-    /// For a link: the origin of the target, which it must not leave.
+    /// For a step that follows a link, the target's origin, which the link must stay within.
     origin: Option<Origin>,
 }
 
@@ -39,37 +39,46 @@ impl Step {
             HttpOptions { method, headers, body, auth: step.auth.clone(), ..call.http.clone() };
         let mut text = RequestText { url, options };
         text.declare_json();
-        // The credentials of the flow have no placeholders: a password may contain `{{`.
+
+        // Don't expand placeholders in the flow's own credentials, because a password may contain
+        // `{{`.
         let inherited = call.http.auth.take().filter(|_| step.auth.is_none() && !has_header);
         call.http = text.filled(unknown).options;
         call.http.auth = call.http.auth.take().or(inherited);
+
         (call.expect.status, call.assert) = (step.status.clone(), step.assert.clone());
         call.warn.schema.clone_from(&step.warn.schema);
         if step.status.iter().all(|range| range.first >= 300 && range.last < 400) {
             call.http.redirects = 0;
         }
-        // The judge of this step takes the values from the answer.
+
+        // Include the step in the spec, so that its evaluator extracts values from the response.
         call.flow.steps = vec![step.clone()];
         let text = step.placeholders().next().map(|_| text);
         let origin = step.link().and_then(|_| parse_url(&flow.target).ok()).map(|it| it.origin());
         Ok(Self { spec: step.clone(), call: HttpProbe::prepare(context, &call)?, text, origin })
     }
 
-    /// Whether the values that it uses have been taken.
+    /// Returns `true` if every placeholder in this step has a value.
     pub(super) fn has_values(&self, session: &Session) -> bool {
         self.spec.placeholders().all(|name| session.values.contains_key(name) || is_built_in(name))
     }
 
-    /// With an empty id, the clean-up `DELETE /orders/{{id}}` would delete all orders.
+    /// Rejects a cleanup step if a URL placeholder is empty or a dot segment. For example,
+    /// `DELETE /orders/{{id}}` with an empty ID would delete every order.
     fn lost_path(&self, session: &Session) -> Option<Failure> {
-        let url = &self.text.as_ref().filter(|_| self.spec.cleanup)?.url;
+        if !self.spec.cleanup {
+            return None;
+        }
+        let url = &self.text.as_ref()?.url;
         let value = |name: &str| session.values.get(name)?.as_str();
         let name = names(url).find(|name| matches!(value(name), Some("" | "." | "..")))?;
         let message = format!("not sent, because `{name}` is empty or only dots");
         Some(Failure::target(Reason::Assertion, message))
     }
 
-    /// The URL of a step that follows a link. An answer must not decide who gets the credentials.
+    /// Resolves the URL for a step that follows a link. Cross-origin links are rejected, so that a
+    /// response can't redirect credentials elsewhere.
     fn link(&self, session: &Session) -> Result<Option<String>, Failure> {
         let Some(name) = self.spec.link() else { return Ok(None) };
         let refused = |why: String| {
@@ -87,7 +96,7 @@ impl Step {
         Ok(Some(url.into()))
     }
 
-    /// Returns what its last try saw.
+    /// Runs the step, and returns the observation and result of its last attempt.
     pub(super) async fn run(
         &self,
         context: &ProbeContext,
@@ -99,8 +108,10 @@ impl Step {
             Ok(link) => session.link = link,
             Err(failure) => return (Observation::bare(Outcome::Ok, None, ""), Err(failure)),
         }
+
         let (mut tries, mut pending) = (0, None);
-        // What a job makes may be missing or unfinished at first.
+        // When polling, retry on an unexpected status too, because the resource may not exist or be
+        // ready yet.
         let is_early = |it: &Failure| self.spec.until.is_some() && it.reason == Reason::Status;
         loop {
             let mut seen = Observation::bare(Outcome::Ok, None, "");
@@ -118,7 +129,8 @@ impl Step {
                     }
                     pending = Some(last);
                 }
-                // The condition says more than the timeout of the last try.
+                // Report the unmet condition, which is more useful than the final attempt's
+                // timeout.
                 Err(_) if left.is_zero() => return pending.unwrap_or((seen, asked)),
                 _ => return (seen, asked),
             }

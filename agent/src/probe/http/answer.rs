@@ -1,4 +1,4 @@
-//! Reads and judges the final answer of a request.
+//! Reads and evaluates the final response to a request.
 
 use super::decode::Intake;
 use super::exchange::Exchange;
@@ -22,10 +22,11 @@ impl HttpProbe {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        // Kept until the judge has seen the body.
+        // Hold the memory reservation until the body has been evaluated.
         let mut share = context.0.bodies.share();
         let (step, status) = (self.step.as_deref(), self.judge.judge_status(head.status.as_u16()));
-        // A step may have created something all the same, and the clean-up needs its values.
+        // Fail early on an unexpected status, except when a flow step receives a 2xx. That step may
+        // have created a resource, and the clean-up steps need the values from its response.
         if let Err(judgement) = status.clone()
             && !(step.is_some() && head.status.is_success())
         {
@@ -33,6 +34,7 @@ impl HttpProbe {
             session.show(step, head, &seen.sample, seen.sample.len() >= SAMPLE_BYTES);
             return Err(judgement.into());
         }
+
         exchange.allow(self.body_limit.saturating_sub(RESPONSE_BODY_BYTES) as u64);
         let reader = self.judge.body_reader();
         let is_kept = session.last.is_some() || session.preview.is_some();
@@ -51,6 +53,7 @@ impl HttpProbe {
         };
         add(&mut seen.phases.transfer, exchange.transfer(read.is_ok()));
         let read = read.map_err(|failure| events::with_advice(failure, head, self));
+
         let reader = intake.into_reader();
         seen.body_bytes = reader.bytes();
         let body = reader.answer(&[]).body;
@@ -58,11 +61,14 @@ impl HttpProbe {
         if let Some(http) = seen.details.as_mut().and_then(|details| details.http.as_mut()) {
             http.body_sha256 = reader.sha256();
         }
-        if let Some(last) = session.last.as_mut().filter(|_| read.is_ok()) {
+        if let Some(last) = session.last.as_mut()
+            && read.is_ok()
+        {
             last.body = body.to_vec();
             last.fields = head.headers.clone();
             last.fields.extend(exchange.trailers(deadline).await?);
         }
+
         let judged = read.and_then(|()| {
             if body.len() > RESPONSE_BODY_BYTES {
                 share.cover(body.len() * limits::PARSED_BYTES)?;
@@ -74,6 +80,7 @@ impl HttpProbe {
             found.taken.into_iter().for_each(|(name, value)| session.take(name, value));
             Ok(found.judged?)
         });
+
         let judged = status.map_err(Failure::from).and(judged);
         if judged.is_err() {
             seen.sample = reader.into_sample();

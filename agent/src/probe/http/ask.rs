@@ -1,4 +1,4 @@
-//! Sends a request, and again for each redirect and for credentials that the server asks for.
+//! Sends a request, following redirects and responding to authentication challenges.
 
 use super::exchange::version;
 use super::redirect::{self, Hop};
@@ -14,12 +14,13 @@ use ::http::response::Parts;
 use hyperverge_agent_core::secrets::{secrets_of_headers, shown_headers};
 use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
 
-/// `UNAUTHENTICATED` of gRPC, which comes with the status 200.
+/// gRPC's `UNAUTHENTICATED` status code, which is sent with HTTP status 200.
 const GRPC_UNAUTHENTICATED: &str = "16";
 
 impl HttpProbe {
-    /// Sends the monitor's own request, or that of `aim`. Follows redirects, and judges the last
-    /// answer.
+    /// Sends a request, follows redirects and evaluates the final response.
+    ///
+    /// If `prepared` is `None`, the monitor's configured request is sent.
     pub(in crate::probe) async fn ask(
         &self,
         context: &ProbeContext,
@@ -62,12 +63,14 @@ impl HttpProbe {
                     .headers_mut()
                     .extend(added.into_iter().map(|(name, value)| (Some(name), value)));
             }
+
             let sent = exchange.send(request, deadline).await;
             add(&mut seen.phases.processing, exchange.processing());
             let head = sent?;
             seen.status = Some(head.status.as_u16());
             let version = version(&head).to_owned();
             seen.details_mut().http = Some(HttpFacts { version, ..HttpFacts::default() });
+
             if head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
                 && let Some(proxy) = proxy.filter(|proxy| proxy.reads(&hop.target))
             {
@@ -88,6 +91,7 @@ impl HttpProbe {
                     continue;
                 }
             }
+
             let next = match self.redirects {
                 0 => None,
                 _ => redirect::next(&hop, &head, !template.body.is_empty())
@@ -103,6 +107,7 @@ impl HttpProbe {
                 }
                 return judged.map_err(|it| keep_headers(self.with_node(it, &head), &head, seen));
             };
+
             if seen.redirects >= self.redirects {
                 let message = format!("redirected more than {} times", self.redirects);
                 return Err(keep_headers(
@@ -111,6 +116,7 @@ impl HttpProbe {
                     seen,
                 ));
             }
+
             let next = next.judged(self.redirects_within.as_deref(), &context.0.egress)?;
             session.jar.take(&hop.target.url, &head.headers);
             hop = next;
@@ -118,7 +124,7 @@ impl HttpProbe {
         }
     }
 
-    /// Whether the target refuses the credentials, and the monitor does not expect that.
+    /// Returns `true` if the target unexpectedly rejected the credentials.
     fn is_refusal(&self, head: &Parts) -> bool {
         let is_unexpected = self.judge.judge_status(head.status.as_u16()).is_err();
         (head.status == StatusCode::UNAUTHORIZED && is_unexpected)
@@ -126,17 +132,17 @@ impl HttpProbe {
     }
 }
 
-/// Keeps the headers of an answer that makes the check fail.
+/// Records the response headers in the observation if the response fails the check.
 fn keep_headers(failure: Failure, head: &Parts, seen: &mut Observation) -> Failure {
-    if let Some(http) =
-        seen.details_mut().http.as_mut().filter(|_| failure.outcome == Outcome::Fail)
+    if let Some(http) = seen.details_mut().http.as_mut()
+        && failure.outcome == Outcome::Fail
     {
         http.headers = shown_headers(&listed(head));
     }
     failure
 }
 
-/// What a refusal asks for.
+/// Returns the `WWW-Authenticate` challenges of a 401 response, separated by commas.
 fn challenges(head: &Parts) -> Option<String> {
     let asked = head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|it| it.to_str().ok());
     (head.status == StatusCode::UNAUTHORIZED).then(|| asked.collect::<Vec<_>>().join(", "))

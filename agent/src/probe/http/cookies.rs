@@ -1,10 +1,10 @@
-//! Cookies of one check. Cookies that an answer sets are sent to its redirects, and dropped after
-//! the check.
+//! Cookie storage for a single check. Cookies set by a response are sent when following redirects,
+//! and are discarded when the check ends.
 //!
-//! The `cookie_store` crate follows RFC 6265: domain, path, `Secure` and expiry decide where a
-//! cookie goes. Two rules here are stricter. An unencrypted answer cannot set a `Secure` cookie,
-//! and no answer can set a cookie for a top-level domain. There is no list of public suffixes: a
-//! cookie for `co.uk` only reaches hosts that the same check was redirected to.
+//! The `cookie_store` crate implements the RFC 6265 rules for domain, path, `Secure` and expiry.
+//! This module adds two restrictions: a plaintext response can't set a `Secure` cookie, and no
+//! response can set a cookie for a top-level domain. The public suffix list isn't used, because a
+//! cookie for `co.uk` can only reach hosts that the same check is redirected to.
 
 use crate::probe::limits;
 use ::http::HeaderMap;
@@ -13,17 +13,17 @@ use ::http::header::SET_COOKIE;
 use cookie_store::{CookieStore, RawCookie};
 use url::Url;
 
-/// Empty until an answer sets a cookie, which costs nothing.
+/// The cookies received during a check. Doesn't allocate until a response sets a cookie.
 #[derive(Debug, Default)]
 pub(super) struct Jar {
     store: Option<Box<CookieStore>>,
     taken: usize,
-    /// The value of every cookie, also of replaced ones. No result may show them.
+    /// Every cookie value received, including overwritten ones, for redaction from results.
     pub(super) values: Vec<String>,
 }
 
 impl Jar {
-    /// Takes the cookies of an answer from `from`, up to the limits.
+    /// Stores the cookies set by a response from `url`, ignoring any over the count or size limit.
     pub(super) fn take(&mut self, from: &Url, headers: &HeaderMap) {
         for value in headers.get_all(SET_COOKIE) {
             if self.taken >= limits::COOKIES || value.len() > limits::COOKIE_BYTES {
@@ -34,13 +34,14 @@ impl Jar {
             let Ok(cookie) = RawCookie::parse(text) else { continue };
             self.values.push(cookie.value_trimmed().to_owned());
             if lawful(&cookie, from) {
-                // The store refuses a cookie that breaks the rules.
+                // Ignore errors, which only mean that the store rejected an invalid cookie.
                 drop(self.store.get_or_insert_default().insert_raw(&cookie, from));
             }
         }
     }
 
-    /// The cookies for `to`, after `own`, which the monitor itself sends.
+    /// Builds the `Cookie` header for `url` by appending the stored cookies to the monitor's
+    /// `configured` ones.
     pub(super) fn header(&self, to: &Url, own: Option<&HeaderValue>) -> Option<HeaderValue> {
         let mut text = String::new();
         for (name, value) in self.store.as_ref()?.get_request_values(to) {
@@ -57,6 +58,7 @@ impl Jar {
         if text.is_empty() {
             return None;
         }
+
         let mut bytes = own.map(|own| [own.as_bytes(), b"; "].concat()).unwrap_or_default();
         bytes.extend_from_slice(text.as_bytes());
         let mut value = HeaderValue::from_bytes(&bytes).ok()?;
@@ -135,6 +137,7 @@ mod tests {
             sent(&jar, "http://a.test/").split("; ").map(str::to_owned).collect();
         cookies.sort();
         assert_eq!(cookies, ["s=3", "t=2"]);
+
         let own = HeaderValue::from_static("mine=0");
         let both = jar.header(&url("http://a.test/"), Some(&own)).expect("cookies");
         assert!(both.to_str().expect("text").starts_with("mine=0; "), "{both:?}");
@@ -146,8 +149,10 @@ mod tests {
         let many: Vec<&str> = many.iter().map(String::as_str).collect();
         let kept = sent(&jar("http://a.test/", &many), "http://a.test/");
         assert_eq!(kept.split("; ").count(), limits::COOKIES);
+
         let huge = format!("c={}", "x".repeat(limits::COOKIE_BYTES));
         assert_eq!(sent(&jar("http://a.test/", &[&huge]), "http://a.test/"), "");
+
         let large: Vec<String> = (0..limits::COOKIES)
             .map(|n| format!("c{n}={}", "x".repeat(limits::COOKIE_BYTES - 10)))
             .collect();

@@ -1,14 +1,14 @@
-//! Decodes a body while it arrives, and cuts it off at its limit.
+//! Streaming decompression of response bodies, with truncation at a size limit.
 //!
-//! Decoders write into an [`Outlet`], which refuses everything beyond the limit. So a small body
-//! that expands to gigabytes costs no more than the limit. The memory of the decoders themselves is
-//! limited by their formats (gzip and deflate 32 KiB, brotli 16 MiB) or here (zstd 8 MiB, RFC
-//! 9659). It counts for the budget of all checks ([`crate::probe::budget`]).
+//! Decoders write to a [`BodySink`], which rejects data beyond the limit, so a decompression bomb
+//! costs no more than the limit. The decoders' own memory is bounded either by the format (32 KiB
+//! for gzip and deflate, 16 MiB for brotli) or by this module (8 MiB for zstd, per RFC 9659). That
+//! memory counts towards the budget shared by all checks ([`crate::probe::budget`]).
 //!
-//! A body with several codings is decoded in reverse order. With an unknown coding the body stays
-//! as it is, as in browsers.
+//! Multiple content codings are decoded in reverse order. If a coding is unknown, the body is left
+//! undecoded, as browsers do.
 //!
-//! To add a coding, add a variant to [`Coding`] and to [`Stage`].
+//! To support a new coding, add a variant to [`ContentCoding`] and to [`DecoderStage`].
 
 use super::gunzip::Gunzip;
 use super::inflate::Inflate;
@@ -21,21 +21,21 @@ use std::io::{self, Write};
 use std::mem;
 use zstd::stream::write::Decoder as ZstdDecoder;
 
-/// The largest window that a client must accept (RFC 9659), as a power of two.
+/// Base-2 logarithm of the largest zstd window that a client must accept (RFC 9659).
 const ZSTD_WINDOW_LOG: u32 = 23;
-/// The window of deflate (RFC 1951, section 2).
+/// Size of the deflate window (RFC 1951, section 2).
 const INFLATE_WINDOW: usize = 32 * 1024;
-/// Memory of zstd's decoder besides its window.
+/// Memory used by the zstd decoder, excluding its window.
 const ZSTD_STATE: usize = 160 * 1024;
 
-/// The accepted codings, as the value of `Accept-Encoding`.
+/// Value of the `Accept-Encoding` request header.
 pub(super) const ACCEPTED: &str = "gzip, br, zstd";
 
 /// The body could not be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Broken;
 
-/// Codings of RFC 9110, section 8.4.1, and IANA's registry.
+/// A content coding from RFC 9110, section 8.4.1, or the IANA registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Coding {
     Gzip,
@@ -45,7 +45,7 @@ enum Coding {
 }
 
 impl Coding {
-    /// The codings in the order in which they were applied. Empty if one of them is unknown.
+    /// Returns the codings in the order they were applied, or an empty list if any is unknown.
     fn all(headers: &HeaderMap) -> Vec<Self> {
         let values = headers.get_all(CONTENT_ENCODING).iter();
         let words = values.flat_map(|value| value.to_str().unwrap_or("?").split(','));
@@ -63,10 +63,10 @@ impl Coding {
     }
 }
 
-/// Reads a body, chunk by chunk.
+/// Incrementally decodes a response body.
 pub(super) struct Intake<'a> {
     stage: Stage<'a>,
-    /// Whether any data has arrived. An empty body is complete in every coding.
+    /// Whether any data has been received. An empty body is valid regardless of its coding.
     fed: bool,
 }
 
@@ -80,13 +80,13 @@ enum Stage<'a> {
     Zstd(Box<ZstdDecoder<'static, Outlet<'a>>>),
 }
 
-/// Where a decoder writes to.
+/// The destination of a decoder's output.
 enum Outlet<'a> {
     Reader {
         reader: BodyReader<'a>,
         limit: usize,
     },
-    /// The output has another coding.
+    /// Feeds the output to the decoder for the next coding.
     Next {
         stage: Box<Stage<'a>>,
         bytes: usize,
@@ -94,7 +94,7 @@ enum Outlet<'a> {
 }
 
 impl<'a> Outlet<'a> {
-    /// Temporarily replaces an outlet that was taken.
+    /// Returns a sink that accepts no data, for use with `mem::replace`.
     fn closed() -> Self {
         Self::Reader { reader: BodyReader::sampling(), limit: 0 }
     }
@@ -106,7 +106,7 @@ impl<'a> Outlet<'a> {
         }
     }
 
-    /// Ends the inner coding.
+    /// Finishes the next decoder stage, if it has received any data.
     fn finish(&mut self) -> io::Result<()> {
         match self {
             Self::Next { stage, bytes } if *bytes > 0 => stage.finish(),
@@ -119,7 +119,7 @@ impl Write for Outlet<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let taken = match self {
             Self::Reader { reader, limit } => reader.take(bytes, *limit),
-            // Stop if the data never becomes a body.
+            // Limit intermediate output too, because it might never decode to any body bytes.
             Self::Next { bytes: before, .. } if *before > limits::DECODED_BYTES => false,
             Self::Next { stage, bytes: before } => {
                 *before = before.saturating_add(bytes.len());
@@ -177,8 +177,10 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Memory of the decoders. zstd uses only the part of its window that it has written, and
-    /// untouched pages need no memory.
+    /// Returns the memory used by this and all later stages, in bytes.
+    ///
+    /// For zstd, only the written part of the window is counted, because untouched pages use no
+    /// memory.
     fn memory(&mut self) -> usize {
         let decoded = usize::try_from(self.outlet().reader().bytes()).unwrap_or(usize::MAX);
         let decoder = match self {
@@ -195,16 +197,19 @@ impl<'a> Stage<'a> {
 }
 
 impl<'a> Intake<'a> {
-    /// Passes the body that `headers` describe to `reader`, at most `limit` bytes of it.
+    /// Creates a decoder for the codings in `headers` that passes at most `limit` bytes to
+    /// `reader`.
     pub(super) fn new(headers: &HeaderMap, reader: BodyReader<'a>, limit: usize) -> Self {
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let reader = reader.declared(content_type);
         let mut stage = Stage::Plain(Outlet::Reader { reader, limit });
+
         let codings = Coding::all(headers);
         if codings.len() > limits::CODINGS {
             let outlet = mem::replace(stage.outlet(), Outlet::closed());
             return Self { stage: Stage::Refused(outlet), fed: false };
         }
+
         for coding in codings {
             let outlet = match stage {
                 Stage::Plain(outlet) => outlet,
@@ -215,7 +220,7 @@ impl<'a> Intake<'a> {
         Self { stage, fed: false }
     }
 
-    /// Reads `chunk`. Returns `Ok(false)` once the body exceeds the limit.
+    /// Decodes `chunk`. Returns `Ok(false)` once the body exceeds the limit.
     pub(super) fn take(&mut self, chunk: &[u8]) -> Result<bool, Broken> {
         if let Stage::Plain(Outlet::Reader { reader, limit }) = &mut self.stage {
             return Ok(reader.take(chunk, *limit));
@@ -225,7 +230,7 @@ impl<'a> Intake<'a> {
         self.unless_cut(written)
     }
 
-    /// Ends the body. Its coding must be complete too.
+    /// Signals the end of the body, returning an error if the compressed stream is incomplete.
     pub(super) fn finish(&mut self) -> Result<(), Broken> {
         if !self.fed {
             return Ok(());
@@ -234,18 +239,18 @@ impl<'a> Intake<'a> {
         self.unless_cut(finished).map(|_| ())
     }
 
-    /// Memory in bytes: the part of the body that is kept, and the decoders.
+    /// Returns the memory used by the buffered body and the decoders, in bytes.
     pub(super) fn memory(&mut self) -> usize {
         let kept = self.stage.outlet().reader().memory();
         kept.saturating_add(self.stage.memory())
     }
 
-    /// The reader, with the body so far.
+    /// Returns the reader that holds the body decoded so far.
     pub(super) fn reader(&mut self) -> &BodyReader<'a> {
         self.stage.outlet().reader()
     }
 
-    /// Returns the reader with the body.
+    /// Consumes the decoder and returns the reader that holds the decoded body.
     pub(super) fn into_reader(mut self) -> BodyReader<'a> {
         let reader = self.stage.outlet().reader();
         let mut reader = mem::replace(reader, BodyReader::sampling());
@@ -253,7 +258,8 @@ impl<'a> Intake<'a> {
         reader
     }
 
-    /// A decoder may fail because the limit was reached. That is not an error.
+    /// Converts a decoder's result, returning `Ok(false)` instead of an error if the body limit was
+    /// reached.
     fn unless_cut(&mut self, done: io::Result<()>) -> Result<bool, Broken> {
         match done {
             _ if self.stage.outlet().reader().cut() => Ok(false),
@@ -271,7 +277,7 @@ fn zstd(outlet: Outlet<'_>) -> Stage<'_> {
     });
     match raw {
         Ok(raw) => Stage::Zstd(Box::new(ZstdDecoder::with_decoder(outlet, raw))),
-        // Without memory for a decoder, the body stays as it is.
+        // Leave the body undecoded if the decoder can't be allocated.
         Err(_) => Stage::Plain(outlet),
     }
 }

@@ -1,4 +1,4 @@
-//! Reads a body whose beginning matters: it measures the first byte, and ends a stream early.
+//! Reads a body incrementally, to measure the time to its first byte and to stop streams early.
 
 use super::HttpProbe;
 use super::decode::Intake;
@@ -13,14 +13,16 @@ use hyperverge_agent_core::judge::{Answer, WantsBody};
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::outcome::{Observation, Reason};
 
-/// A stream is judged after each chunk, until this many bytes were judged in total. Then it is
-/// judged when it has doubled. Otherwise a stream of tiny chunks would take quadratic time.
+/// A stream is evaluated after every chunk until this many bytes have been evaluated in total.
+/// After that, it is evaluated only when its size doubles, so that many tiny chunks don't take
+/// quadratic time.
 const EAGER_BYTES: usize = 8 * 1024 * 1024;
 const STREAM_TYPES: [&str; 4] =
     ["text/event-stream", "application/x-ndjson", "application/jsonl", "application/stream+json"];
 
 impl HttpProbe {
-    /// Like [`Exchange::read`]. `known` has the parts of the answer besides its body.
+    /// Like [`Exchange::read_body`], but times the first byte and stops reading a stream once the
+    /// outcome is known. `metadata` is the response without its body.
     pub(super) async fn read_watching(
         &self,
         exchange: &mut Exchange<'_>,
@@ -40,30 +42,34 @@ impl HttpProbe {
                 }
                 Err(failure) => return Err(failure),
             };
+
             let took = seen.phases.total() + exchange.transfer(true).unwrap_or_default();
             if let Some(http) = &mut seen.details_mut().http {
                 http.first_byte_us
                     .get_or_insert(u64::try_from(took.as_micros()).unwrap_or(u64::MAX));
             }
+
             let has_room = intake.take(&chunk).map_err(|_| exchange.undecodable())?;
             share.cover(intake.memory())?;
             if !has_room {
                 return Ok(());
             }
+
             let answer = Answer { values: known.values, ..intake.reader().answer(known.headers) };
             let bytes = answer.body.len();
             let is_whole = self.judge.wants().body == WantsBody::Whole;
             if !self.is_stream || (is_whole && spent > EAGER_BYTES && bytes < 2 * last_judged) {
                 continue;
             }
-            (spent, last_judged) = (spent + bytes, bytes);
+            spent += bytes;
+            last_judged = bytes;
             if self.judge.is_decided(seen, &answer, context.0.time.unix_ms()) {
                 return Ok(());
             }
         }
     }
 
-    /// Says what a stream has not sent in time.
+    /// Evaluates a stream that timed out, so that the failure describes the unmet expectation.
     fn at_timeout(
         &self,
         timeout: Failure,
@@ -80,13 +86,14 @@ impl HttpProbe {
         if self.judge.is_decided(seen, &answer, now_ms) {
             return Ok(());
         }
+
         let judged = self.judge.judge(seen, &answer, now_ms);
         judged
             .map_err(|it| Failure::from(it).with_context(Context::Stream { timeout: self.timeout }))
     }
 }
 
-/// Names the option for streams, if a check has waited for the end of one.
+/// Adds a hint to set `http.stream` if the check timed out waiting for a stream to end.
 pub(super) fn with_advice(failure: Failure, head: &Parts, probe: &HttpProbe) -> Failure {
     let declared = head.headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok());
     let declared = declared.unwrap_or_default().to_ascii_lowercase();

@@ -1,27 +1,27 @@
-//! gzip (RFC 1952), which consists of members.
+//! A streaming decoder for multi-member gzip (RFC 1952).
 //!
-//! Data after a complete member is ignored unless another member begins, as in gzip and browsers:
-//! some servers add padding or other data.
+//! Some servers append padding or other data. Like gzip and browsers, this decoder ignores data
+//! after a complete member unless it starts another member.
 //!
-//! Empty members add nothing to the body, so the limit of the body does not stop them. Their number
-//! has its own limit.
+//! The number of members is limited separately, because empty members never reach the body size
+//! limit.
 
 use crate::probe::limits;
 use flate2::write::GzDecoder;
 use std::io::{self, Write};
 use std::mem;
 
-/// The first bytes of a member.
+/// The magic bytes that start a gzip member.
 const MAGIC: [u8; 2] = [0x1f, 0x8b];
 
-/// Writes the decoded data to `W`.
+/// A gzip decoder that writes its output to `W`.
 pub(super) struct Gunzip<W: Write> {
     member: GzDecoder<W>,
-    /// Number of members that have begun.
+    /// Number of members started so far.
     members: usize,
     /// Whether `member` is complete and valid.
     complete: bool,
-    /// The first bytes after the member, until it is clear whether another one begins.
+    /// Bytes following a complete member, buffered until they can be compared with `MAGIC`.
     after: Vec<u8>,
 }
 
@@ -34,7 +34,8 @@ impl<W: Write> Gunzip<W> {
         self.member.get_mut()
     }
 
-    /// Reads `chunk`. `closed` makes a temporary outlet, for the change to another member.
+    /// Decodes `chunk`. `placeholder` creates a temporary writer, which is needed to move the real
+    /// writer to the next member's decoder.
     pub(super) fn take(&mut self, mut chunk: &[u8], closed: fn() -> W) -> io::Result<()> {
         while !chunk.is_empty() {
             if !self.complete {
@@ -45,6 +46,7 @@ impl<W: Write> Gunzip<W> {
                 }
                 continue;
             }
+
             let wanted = MAGIC.len().saturating_sub(self.after.len()).min(chunk.len());
             self.after.extend_from_slice(&chunk[..wanted]);
             chunk = &chunk[wanted..];
@@ -65,7 +67,7 @@ impl<W: Write> Gunzip<W> {
         Ok(())
     }
 
-    /// Ends the data. The member must be complete.
+    /// Signals the end of the input, returning an error if the current member is incomplete.
     pub(super) fn finish(&mut self) -> io::Result<()> {
         if !self.complete {
             self.member.try_finish()?;

@@ -1,18 +1,19 @@
-//! Deflate, with the header of zlib (RFC 1950) or without it (RFC 1951).
+//! A streaming deflate decoder for input with (RFC 1950) or without (RFC 1951) a zlib header.
 //!
-//! The writers of flate2 do not distinguish a complete stream from one that was cut off.
+//! flate2's writers aren't used because they can't distinguish a complete stream from a truncated
+//! one.
 
 use flate2::{Decompress, FlushDecompress, Status};
 use std::io::{self, Write};
 
-/// Bytes that are passed on at once.
+/// Size of the output buffer in bytes.
 const BUFFER: usize = 16 * 1024;
 
-/// Writes the decoded data to `W`.
+/// A deflate decoder that writes its output to `W`.
 pub(super) struct Inflate<W: Write> {
     outlet: W,
-    /// `None` until it is known whether there is a header. RFC 9110 demands it, but some servers
-    /// omit it.
+    /// `None` until enough input has arrived to detect a zlib header. RFC 9110 requires the header,
+    /// but some servers omit it.
     state: Option<Decompress>,
     begun: Vec<u8>,
     buffer: Vec<u8>,
@@ -33,6 +34,7 @@ impl<W: Write> Inflate<W> {
         if self.state.is_some() {
             return self.unpack(chunk);
         }
+
         self.begun.extend_from_slice(chunk);
         if self.begun.len() < 2 {
             return Ok(());
@@ -52,6 +54,7 @@ impl<W: Write> Inflate<W> {
             chunk = &chunk[taken.min(chunk.len())..];
             self.outlet.write_all(&self.buffer)?;
             self.ended = status == Status::StreamEnd;
+
             if chunk.is_empty() && self.buffer.len() < self.buffer.capacity() {
                 break;
             }
@@ -62,13 +65,14 @@ impl<W: Write> Inflate<W> {
         Ok(())
     }
 
-    /// Ends the data. The stream must be complete.
+    /// Signals the end of the input, returning an error if the stream is incomplete.
     pub(super) fn finish(&self) -> io::Result<()> {
         if self.ended { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
     }
 }
 
-/// The method must be 8, and the two bytes a multiple of 31 (RFC 1950, section 2.2).
+/// Returns `true` if `prefix` starts with a zlib header: the compression method is 8 and the first
+/// two bytes are a multiple of 31 (RFC 1950, section 2.2).
 fn has_zlib_header(begun: &[u8]) -> bool {
     let [first, second, ..] = *begun else { return false };
     first & 0x0f == 8 && u16::from_be_bytes([first, second]).is_multiple_of(31)

@@ -1,9 +1,9 @@
-//! Measures when data moves, and stops headers that never end.
+//! A stream wrapper that records I/O timings and limits the size of a response.
 //!
-//! hyper owns the stream, and does not report when the request was written or the answer began. So
-//! this stream notes both times: when the request was passed to the kernel, and when the answer
-//! arrived there. Interim answers (1xx) do not count. In HTTP/1 they are detected here, because
-//! hyper skips them silently.
+//! hyper owns the stream and doesn't report when the request was written or the response started.
+//! The wrapper therefore records when the request was passed to the kernel and when the kernel
+//! received the response. Interim (1xx) responses are excluded. For HTTP/1 they are detected here,
+//! because hyper skips them silently.
 
 use super::stream::Stream;
 use crate::clock;
@@ -17,11 +17,11 @@ use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The times, which the stream shares with the exchange.
+/// Timings and byte counts shared between a stream and its exchange.
 #[derive(Debug)]
 pub(super) struct Meter {
     began: Instant,
-    /// Nanoseconds since `began`, plus one. 0 means "not yet".
+    /// Time of the request's last write, in nanoseconds since `started_at` plus one. 0 means unset.
     written: AtomicU64,
     first_byte: AtomicU64,
     last_byte: AtomicU64,
@@ -33,13 +33,13 @@ pub(super) struct Meter {
     error: Mutex<Option<io::Error>>,
 }
 
-/// The answer exceeds every reasonable size.
+/// The response exceeded the limit on raw bytes received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Endless {
     #[error("the head of the answer does not end")]
     Head,
-    /// The data is no body, or decodes to nothing. Otherwise it would have been cut off at its
-    /// limit.
+    /// The data after the headers is not body content or decodes to nothing. A real body would
+    /// already have been truncated at its size limit.
     #[error("the answer does not end")]
     Body,
 }
@@ -69,27 +69,27 @@ impl Meter {
         note.load(Relaxed).checked_sub(1).map(Duration::from_nanos)
     }
 
-    /// The headers are complete, and the body begins.
+    /// Marks the end of the headers, so that further data counts towards the body limit.
     pub(super) fn end_head(&self) {
         self.head_done.store(true, Relaxed);
     }
 
-    /// Allows more bytes after the headers.
+    /// Raises the limit on the data received after the headers by `bytes`.
     pub(super) fn allow(&self, bytes: u64) {
         self.most_body_bytes.fetch_add(bytes, Relaxed);
     }
 
-    /// Whether any byte of the answer has arrived.
+    /// Returns `true` if any part of the response has been received.
     pub(super) fn answered(&self) -> bool {
         self.first_byte.load(Relaxed) > 0
     }
 
-    /// Whether the answer begins like one in HTTP/1.
+    /// Returns `true` if the response starts with `HTTP/1`.
     pub(super) fn speaks_http1(&self) -> bool {
         self.http1.load(Relaxed)
     }
 
-    /// The error that ended reading. Libraries only pass on its kind.
+    /// Takes the original read error. The HTTP libraries only preserve its kind.
     pub(super) fn take_error(&self) -> Option<io::Error> {
         self.error.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
@@ -100,12 +100,13 @@ impl Meter {
         kind.into()
     }
 
-    /// When the last data arrived.
+    /// Returns the time at which data was last received.
     pub(super) fn last_read(&self) -> Option<Instant> {
         Some(self.began + Self::moment(&self.last_byte)?)
     }
 
-    /// The time from the last byte of the request to the first of the answer, or until now.
+    /// Returns the time from the request's last byte to the response's first byte, or to now if
+    /// there is no response yet.
     pub(super) fn processing(&self) -> Option<Duration> {
         let written = Self::moment(&self.written)?;
         let until = Self::moment(&self.first_byte)
@@ -113,7 +114,8 @@ impl Meter {
         Some(until.saturating_sub(written))
     }
 
-    /// The time from the first byte of the answer to its last one if it is `over`, or until now.
+    /// Returns the time from the response's first byte to its last byte if `is_complete`, or
+    /// otherwise to now.
     pub(super) fn transfer(&self, over: bool) -> Option<Duration> {
         let first = Self::moment(&self.first_byte)?;
         let last = if over { Self::moment(&self.last_byte) } else { None };
@@ -123,7 +125,9 @@ impl Meter {
     }
 
     fn note_write(&self, written: Option<Instant>) {
-        if let Some(at) = written.filter(|_| !self.answered()) {
+        if let Some(at) = written
+            && !self.answered()
+        {
             self.written.store(self.stamp(at), Relaxed);
         }
     }
@@ -143,11 +147,13 @@ impl Meter {
                 heads.in_http1 = true;
             }
         }
+
         match heads.walk(bytes) {
             Stands::Before | Stands::In { begun_here: false } => {}
             Stands::In { begun_here: true } => self.first_byte.store(came, Relaxed),
             Stands::Between => self.first_byte.store(0, Relaxed),
         }
+
         let (count, most, endless) = if self.head_done.load(Relaxed) {
             (&self.body_bytes, self.most_body_bytes.load(Relaxed), Endless::Body)
         } else {
@@ -161,30 +167,31 @@ impl Meter {
     }
 }
 
-/// Follows the headers of HTTP/1 answers, up to those of the final answer.
+/// Scans HTTP/1 response headers to find where the final (non-1xx) response starts.
 #[derive(Debug, Default)]
 struct Heads {
     in_http1: bool,
-    /// Position in the current headers.
+    /// Byte offset within the current header block.
     at: usize,
     /// Whether the current line is empty so far.
     blank: bool,
-    /// Whether these are the headers of the final answer.
+    /// Whether the current header block belongs to the final response.
     is_final: bool,
 }
 
-/// The position after a read.
+/// The scanner's position after a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stands {
-    /// There is nothing to distinguish: it is not HTTP/1, or the final answer has begun.
+    /// Nothing was scanned, because the response isn't HTTP/1 or the final response has already
+    /// started.
     Before,
-    /// Within headers.
+    /// The read ended inside a header block.
     In { begun_here: bool },
-    /// After an interim answer, with no more data.
+    /// The read ended exactly at the end of an interim response.
     Between,
 }
 
-/// Position of the status' first digit, after `HTTP/1.1 `.
+/// Offset of the status code's first digit, which follows `HTTP/1.1 `.
 const STATUS_AT: usize = 9;
 
 impl Heads {
@@ -192,6 +199,7 @@ impl Heads {
         if !self.in_http1 || self.is_final || bytes.is_empty() {
             return Stands::Before;
         }
+
         let mut begun_here = false;
         for byte in bytes {
             begun_here |= self.at == 0;
@@ -201,7 +209,9 @@ impl Heads {
                     return Stands::In { begun_here };
                 }
                 (at, b'\n') if at > STATUS_AT && self.blank => {
-                    (self.at, self.blank, begun_here) = (0, false, false);
+                    self.at = 0;
+                    self.blank = false;
+                    begun_here = false;
                     continue;
                 }
                 (_, b'\n') => self.blank = true,
@@ -210,11 +220,12 @@ impl Heads {
             }
             self.at += 1;
         }
+
         if self.at == 0 { Stands::Between } else { Stands::In { begun_here } }
     }
 }
 
-/// A stream that measures its times.
+/// A stream that records its reads and writes in a `Meter`.
 #[derive(Debug)]
 pub(super) struct Metered {
     stream: Stream,

@@ -1,8 +1,9 @@
-//! `kind: http`: one request, its redirects, and the expectations about the answer.
+//! The HTTP probe (`kind: http`), which sends a request, follows redirects and evaluates the
+//! response.
 //!
-//! Each request has its own connection. `ask.rs` follows redirects, `way.rs` connects (resolve, connect, TLS), and `exchange/`
-//! sends the request in the negotiated version of HTTP. The body passes through `decode.rs` to the
-//! judge.
+//! Each request uses a new connection. `send.rs` follows redirects, `connector.rs` handles DNS, TCP
+//! and TLS, and `exchange/` sends the request using the negotiated HTTP version. The body is
+//! decoded by `decode.rs` before it is evaluated.
 
 mod answer;
 mod ask;
@@ -49,11 +50,11 @@ use std::sync::Arc;
 use target::Target;
 use way::Way;
 
-/// A prepared monitor of this kind.
+/// A probe that sends an HTTP request and evaluates the response.
 #[derive(Debug)]
 pub struct HttpProbe {
     own: Aim,
-    /// The request with its placeholders, if the monitor has them filled.
+    /// The request before placeholder substitution, or `None` if placeholders are disabled.
     text: Option<Box<RequestText>>,
     way: Way,
     judge: Judge,
@@ -64,12 +65,12 @@ pub struct HttpProbe {
     is_stream: bool,
     measures_first_byte: bool,
     credentials: Option<Box<Credentials>>,
-    /// Its name, if this is a step of a flow.
+    /// The step's name, if this request is part of a flow.
     step: Option<Box<str>>,
     node_header: Option<String>,
 }
 
-/// A request, and where it goes.
+/// A request template together with its initial target.
 #[derive(Debug)]
 pub(in crate::probe) struct Aim {
     first: Hop,
@@ -86,13 +87,14 @@ impl Aim {
 impl Probe for HttpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let sent = spec.http.as_sent();
-        // Credentials have no placeholders: a password may contain `{{`.
+        // Exclude credentials from placeholder substitution, because a password may contain `{{`.
         let options = || HttpOptions { auth: None, ..HttpOptions::clone(&sent) };
         let text = || Box::new(RequestText { url: spec.target.clone(), options: options() });
         let within = spec.http.redirects_within.as_deref().map(str::parse::<UrlPrefix>);
         let within = within.transpose().map_err(|rule| {
             Failure::unsupported(Reason::UnsupportedSpec, format!("http.redirects_within {rule}"))
         })?;
+
         Ok(Self {
             own: Aim::new(context, Target::parse(context, &spec.target, "target")?, &sent),
             text: spec.http.placeholders.then(text),
@@ -124,7 +126,7 @@ impl Probe for HttpProbe {
 }
 
 impl HttpProbe {
-    /// Like [`Self::ask`], for a request whose placeholders the session fills.
+    /// Like [`Self::send`], but first fills in the request's placeholders from `session`.
     pub(in crate::probe) async fn ask_with(
         &self,
         context: &ProbeContext,
@@ -151,11 +153,13 @@ impl HttpProbe {
             let message = format!("the values of its placeholders add more than {most} bytes");
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         }
+
         let RequestText { url, options } = text.filled(value);
         let url = session.link.clone().unwrap_or(url);
         let Aim { first, template } =
             Aim::new(context, Target::parse(context, &url, "its URL")?, &options);
-        // Without credentials of its own, it has those of the monitor.
+
+        // Fall back to the monitor's credentials if the request doesn't specify any.
         let template = match text.options.auth {
             None if !text
                 .options
@@ -170,7 +174,7 @@ impl HttpProbe {
         Ok(Box::new(Aim { first, template }))
     }
 
-    /// Adds the server that answered to the message, if the monitor names its header.
+    /// Appends the responding server's name to the failure message, if `http.node_header` is set.
     fn with_node(&self, failure: Failure, head: &Parts) -> Failure {
         let value = self.node_header.as_deref().and_then(|name| head.headers.get(name));
         let Some(value) = value.filter(|value| !value.is_empty()) else { return failure };
@@ -178,7 +182,7 @@ impl HttpProbe {
     }
 }
 
-/// The headers of an answer, as texts.
+/// Returns the response headers as name and value strings.
 fn listed(head: &Parts) -> Vec<(String, String)> {
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     head.headers.iter().map(|(name, value)| (name.as_str().to_owned(), text(value))).collect()

@@ -1,12 +1,13 @@
-//! Fills the placeholders of a request. Each value is escaped for the place where it stands.
+//! Substitutes the placeholders in a request, escaping each value for the context it appears in.
 
 use hyperverge_protocol::monitor::{Auth, HttpOptions};
 use hyperverge_protocol::placeholders::{BodyForm, filled, in_url, names};
 
-/// What the values of placeholders may add to one request. A whole answer can be sent on a few times.
+/// Maximum total size of the values substituted into one request. This is enough to include a full
+/// response body several times.
 pub(super) const FILLED_BYTES: usize = 4 * 1024 * 1024;
 
-/// A request with its placeholders.
+/// A request whose placeholders have not been substituted yet.
 #[derive(Debug, Clone)]
 pub(in crate::probe) struct RequestText {
     pub(in crate::probe) url: String,
@@ -14,7 +15,8 @@ pub(in crate::probe) struct RequestText {
 }
 
 impl RequestText {
-    /// Whether the values add at most [`FILLED_BYTES`]. It stops counting there.
+    /// Returns `true` if the substituted values total at most [`MAX_SUBSTITUTED_BYTES`]. Stops as
+    /// soon as the limit is exceeded.
     pub(in crate::probe) fn fits(&self, value: impl Fn(&str) -> String) -> bool {
         let own = &self.options;
         let texts = own.headers.values().chain(&own.body).chain([&self.url]).map(String::as_str);
@@ -25,7 +27,7 @@ impl RequestText {
 
     #[must_use]
     pub(in crate::probe) fn filled(&self, value: impl Fn(&str) -> String) -> Self {
-        // A line end in a value would begin another header.
+        // Strip control characters, because a newline in a value would inject another header.
         let line = |name: &str| value(name).chars().filter(|c| !c.is_control()).collect::<String>();
         let (own, form) = (&self.options, BodyForm::of(&self.options));
         let headers = own.headers.iter().map(|(name, text)| (name.clone(), filled(text, line)));
@@ -38,7 +40,8 @@ impl RequestText {
         Self { url: filled(&self.url, |name| in_url(&value(name))), options }
     }
 
-    /// Declares a body that looks like JSON as such, unless the request declares another type.
+    /// Sets `Content-Type: application/json` if the body looks like JSON and no content type is
+    /// set.
     pub(in crate::probe) fn declare_json(&mut self) {
         let is_declared =
             self.options.headers.keys().any(|it| it.eq_ignore_ascii_case("content-type"));

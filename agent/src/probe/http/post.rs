@@ -1,4 +1,4 @@
-//! One POST in HTTP/2, for other kinds of checks.
+//! A minimal HTTP/2 POST client for use by other probes.
 
 use super::exchange::{Exchange, version};
 use super::stream::Stream;
@@ -16,31 +16,31 @@ use hyperverge_protocol::outcome::{HttpFacts, Observation, Reason};
 use tokio_rustls::client::TlsStream;
 use url::Url;
 
-/// A URL for requests.
+/// A URL that POST requests can be sent to.
 #[derive(Debug)]
 pub(in crate::probe) struct Resource(Target);
 
-/// A request.
+/// The parameters of a POST request.
 #[derive(Debug)]
 pub(in crate::probe) struct Post {
-    /// The media type of the body, and of the expected answer.
+    /// Media type of both the request body and the expected response.
     pub(in crate::probe) media_type: &'static str,
     pub(in crate::probe) body: Vec<u8>,
-    /// The number of bytes after which reading the answer may stop.
+    /// Reading stops once the response body exceeds this many bytes.
     pub(in crate::probe) limit: usize,
 }
 
-/// The answer.
+/// The response to a POST request.
 #[derive(Debug)]
 pub(in crate::probe) struct Posted {
     pub(in crate::probe) status: StatusCode,
     pub(in crate::probe) media_type: Option<HeaderValue>,
-    /// At most [`Post::limit`] bytes and one more chunk.
+    /// The response body, which may exceed [`PostRequest::limit`] by at most one chunk.
     pub(in crate::probe) body: Vec<u8>,
 }
 
 impl Resource {
-    /// Makes a resource of `url`, which `parse_url` must have accepted.
+    /// Creates an endpoint for `url`, which must have been validated by `parse_url`.
     pub(in crate::probe) fn new(url: Url, egress: &EgressPolicy) -> Result<Self, Failure> {
         let unusable = |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, rule);
         Target::new(url, egress).map(Self).map_err(|error| error.into_failure(unusable))
@@ -74,6 +74,7 @@ impl Resource {
         seen.status = Some(head.status.as_u16());
         seen.details_mut().http =
             Some(HttpFacts { version: version(&head).to_owned(), ..HttpFacts::default() });
+
         let mut answer = Vec::new();
         let read = loop {
             match exchange.chunk(deadline).await {
@@ -87,6 +88,7 @@ impl Resource {
         };
         add(&mut seen.phases.transfer, exchange.transfer(read.is_ok()));
         read?;
+
         Ok(Posted {
             status: head.status,
             media_type: head.headers.get(CONTENT_TYPE).cloned(),

@@ -1,18 +1,19 @@
-//! Connects through a proxy.
+//! Connects to a target through a proxy.
 //!
-//! | proxy | target | method |
+//! | Proxy | Target | Method |
 //! |---|---|---|
-//! | HTTP | `https` | CONNECT |
-//! | HTTP | `http` | the whole URL in the request |
-//! | SOCKS5 | any | a tunnel |
+//! | HTTP | `https` | CONNECT tunnel |
+//! | HTTP | `http` | absolute URL in the request |
+//! | SOCKS5 | any | tunnel |
 //!
-//! The address of the proxy is looked up here, and follows the host's egress policy. The proxy
-//! looks up the target itself, so the policy can only judge the target's URL (see `Target::new`).
-//! So a monitor reaches whatever its proxy allows.
+//! The agent resolves the proxy's address and checks it against the host's egress policy. The proxy
+//! resolves the target, so the policy can only check the target's URL (see `Target::new`). A
+//! monitor can therefore reach anything that its proxy allows.
 //!
-//! The proxy of `[egress]` belongs to the agent's host, so trouble with it is no failure of a target.
-//! For a monitor's own proxy, every failure on the way has the reason `proxy`, except timeouts.
-//! Making the tunnel counts as `connect`, and a TLS handshake with the proxy as `tls`.
+//! The `[egress]` proxy belongs to the agent's host, so its errors aren't reported as target
+//! failures. For a proxy configured on the monitor, all connection failures except timeouts have
+//! the reason `proxy`. Tunnel setup counts towards the `connect` phase, and a TLS handshake with
+//! the proxy towards the `tls` phase.
 
 use super::stream::Stream;
 use super::target::Target;
@@ -34,7 +35,7 @@ use std::io;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use url::Host;
 
-/// A prepared proxy of a monitor.
+/// A validated proxy configuration, ready to connect.
 #[derive(Debug)]
 pub(super) struct Proxy {
     destination: Destination,
@@ -42,11 +43,11 @@ pub(super) struct Proxy {
     speaks: Speaks,
     /// The route to the proxy.
     route: Route,
-    /// Host and port for messages.
+    /// The proxy's host and port, for use in failure messages.
     shown: String,
-    /// Whether it is the proxy of `[egress]`.
+    /// Whether the proxy comes from the agent's `[egress]` settings rather than from the monitor.
     is_of_host: bool,
-    /// Whether a target without TLS gets a tunnel too, because it does not speak HTTP/1.
+    /// Whether to tunnel plaintext targets too, which is needed for protocols other than HTTP/1.
     always_tunnels: bool,
 }
 
@@ -56,7 +57,7 @@ enum Speaks {
     Socks5 { credentials: Option<Secret> },
 }
 
-/// User and password.
+/// A SOCKS5 username and password.
 struct Secret(String, String);
 
 impl std::fmt::Debug for Secret {
@@ -66,12 +67,13 @@ impl std::fmt::Debug for Secret {
 }
 
 impl Proxy {
-    /// `text` is `http.proxy`. `route` finds hosts other than the target.
+    /// Creates a proxy from a monitor's `http.proxy` URL. `route` is the route for hosts other than
+    /// the target.
     pub(super) fn new(context: &ProbeContext, text: &str, route: Route) -> Result<Self, Failure> {
         Self::of(context, parse_proxy(text).map_err(|rule| refuse(&rule.to_string()))?, route)
     }
 
-    /// The proxy of `[egress]`.
+    /// Creates a proxy from the agent's `[egress]` settings.
     pub(super) fn of_host(context: &ProbeContext, proxy: &egress::Proxy) -> Result<Self, Failure> {
         Ok(Self { is_of_host: true, ..Self::of(context, proxy.clone(), Route::to_own_proxy())? })
     }
@@ -83,6 +85,7 @@ impl Proxy {
             .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
         let host = proxy.url.host().ok_or_else(|| refuse("must name a host"))?;
         let shown = format!("{host}:{}", proxy.port);
+
         let secure = match proxy.scheme {
             ProxyScheme::Https => {
                 let client = context.0.tls.client(&TlsOptions::default(), true, alpn::HTTP_1)?;
@@ -99,6 +102,7 @@ impl Proxy {
                 Speaks::Http { secure, authorization: proxy_authorization(&proxy) }
             }
         };
+
         Ok(Self {
             destination,
             port: proxy.port,
@@ -115,15 +119,15 @@ impl Proxy {
         Self { always_tunnels, ..self }
     }
 
-    /// Whether the proxy reads requests to `target`. Then they contain the whole URL and
-    /// [`Self::authorization`].
+    /// Returns `true` if requests to `target` are forwarded rather than tunnelled. Forwarded
+    /// requests must include the absolute URL and [`Self::authorization`].
     pub(super) fn reads(&self, target: &Target) -> bool {
         matches!(self.speaks, Speaks::Http { .. })
             && target.server_name.is_none()
             && !self.always_tunnels
     }
 
-    /// The value of `Proxy-Authorization`.
+    /// Returns the value of the `Proxy-Authorization` header.
     pub(super) fn authorization(&self) -> Option<&HeaderValue> {
         match &self.speaks {
             Speaks::Http { authorization, .. } => authorization.as_ref(),
@@ -131,13 +135,14 @@ impl Proxy {
         }
     }
 
-    /// The failure if the proxy answers 407 (RFC 9110, section 15.5.8).
+    /// Returns the failure for a 407 response from the proxy (RFC 9110, section 15.5.8).
     pub(super) fn refusal(&self) -> Failure {
         self.blame_host(self.failure("wants other credentials (407)")).before_target()
     }
 
-    /// Connects to the proxy. Unless the proxy reads the request, makes a tunnel to `target`. No
-    /// failure of this says anything about the target.
+    /// Connects to the proxy and, unless it forwards requests, opens a tunnel to `target`.
+    ///
+    /// All failures are marked as having occurred before the target was reached.
     pub(super) async fn dial(
         &self,
         context: &ProbeContext,
@@ -162,6 +167,7 @@ impl Proxy {
         if self.reads(target) {
             return Ok(stream);
         }
+
         let began = clock::monotonic();
         let tunnel = async {
             match &self.speaks {
@@ -189,14 +195,15 @@ impl Proxy {
         let Speaks::Http { secure: Some((client, name)), .. } = &self.speaks else {
             return Ok(Stream::Plain(wire));
         };
-        // Only the target's certificate belongs into the observation.
+        // Use a separate observation, so that the proxy's certificate isn't reported as the
+        // target's.
         let mut aside = Observation::bare(Outcome::Ok, None, "");
         let secured = secure(&client.begin(name), &self.shown, wire, deadline, &mut aside).await;
         add(&mut seen.phases.tls, aside.phases.tls);
         Ok(Stream::Tls(Box::new(secured?.stream)))
     }
 
-    /// Makes a tunnel with CONNECT (RFC 9110, section 9.3.6).
+    /// Opens a tunnel with a CONNECT request (RFC 9110, section 9.3.6).
     async fn connect(
         &self,
         stream: &mut Stream,
@@ -212,8 +219,10 @@ impl Proxy {
             request.extend_from_slice(b"\r\n");
         }
         request.extend_from_slice(b"\r\n");
+
         stream.write_all(&request).await.map_err(|error| self.gone(&error))?;
         stream.flush().await.map_err(|error| self.gone(&error))?;
+
         let head = self.read_head(stream).await?;
         match status(&head) {
             Some(200..=299) => Ok(()),
@@ -227,8 +236,10 @@ impl Proxy {
         }
     }
 
-    /// Reads the proxy's answer up to its empty line. More data can only come after an error,
-    /// because the client speaks first.
+    /// Reads the proxy's response up to the blank line that ends the headers.
+    ///
+    /// Only an error response may be followed by more data, because the client sends first in a
+    /// tunnel.
     async fn read_head(&self, stream: &mut Stream) -> Result<Vec<u8>, Failure> {
         let mut head = Vec::new();
         loop {
@@ -252,7 +263,7 @@ impl Proxy {
         }
     }
 
-    /// Makes a tunnel with SOCKS5 (RFC 1928), and signs in if the proxy asks for it (RFC 1929).
+    /// Opens a SOCKS5 tunnel (RFC 1928), authenticating if the proxy requires it (RFC 1929).
     async fn socks5(
         &self,
         stream: &mut Stream,
@@ -274,6 +285,7 @@ impl Proxy {
             ([5, 0xff] | [5, 2], _) => return Err(self.failure("wants other credentials")),
             _ => return Err(self.malformed()),
         }
+
         let mut request = vec![5, 1, 0];
         request.extend(socks_address(target).ok_or_else(|| self.malformed())?);
         request.extend(target.port.to_be_bytes());
@@ -284,6 +296,7 @@ impl Proxy {
         if reply != 0 {
             return Err(self.failure(&format!("did not connect: {}", socks_reply(reply))));
         }
+
         let bound = match kind {
             1 => 4,
             4 => 16,
@@ -328,7 +341,7 @@ impl Proxy {
         Failure::unsupported(Reason::AgentFault, message)
     }
 
-    /// Marks a failure on the way to the proxy, which says nothing about the target.
+    /// Attributes a connection failure to the proxy rather than the target.
     fn blamed(&self, failure: Failure) -> Failure {
         let timed_out = matches!(
             failure.reason,
@@ -369,7 +382,7 @@ fn socks_address(target: &Target) -> Option<Vec<u8>> {
     })
 }
 
-/// What a reply code of SOCKS5 means (RFC 1928, section 6).
+/// Describes a SOCKS5 reply code (RFC 1928, section 6).
 fn socks_reply(reply: u8) -> &'static str {
     match reply {
         2 => "its rules forbid it",

@@ -1,8 +1,9 @@
-//! Follows redirects.
+//! Redirect handling.
 //!
-//! Every request follows the same rules as the first. Possible secrets of the monitor go to no
-//! other origin, not even if a later redirect leads back. A body is only sent again to the same
-//! host, also if that changes from http to https. A redirect from https to http is refused.
+//! Redirected requests are subject to the same rules as the first request. Potential secrets are
+//! dropped once a redirect leaves the monitor's origin, even if a later redirect returns to it. A
+//! body is only resent to the same host, including on an upgrade from HTTP to HTTPS. Redirects from
+//! HTTPS to HTTP are rejected.
 
 use super::target::Target;
 use crate::probe::failure::Failure;
@@ -16,15 +17,15 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use url::Url;
 
-/// One request, with its target.
+/// One request in a redirect chain.
 #[derive(Debug, Clone)]
 pub(super) struct Hop {
     pub(super) target: Arc<Target>,
     pub(super) method: Method,
     pub(super) with_body: bool,
-    /// Whether a redirect has led to another origin than the monitor's.
+    /// Whether any redirect so far has left the monitor's origin.
     pub(super) foreign: bool,
-    /// The response for a server that asked for authentication.
+    /// The `Authorization` value to send in response to an authentication challenge.
     pub(super) login: Option<HeaderValue>,
 }
 
@@ -43,7 +44,7 @@ impl Hop {
     }
 }
 
-/// The target of a redirect, before its host is checked against the policy.
+/// A redirect whose target has not yet been checked against the egress policy.
 #[derive(Debug)]
 pub(super) struct Next<'a> {
     from: &'a Hop,
@@ -53,7 +54,8 @@ pub(super) struct Next<'a> {
     has_body: bool,
 }
 
-/// The redirect in `head`, if it has a location.
+/// Parses the redirect in `head`. Returns `None` if the response isn't a redirect or has no
+/// `Location`.
 pub(super) fn next<'a>(
     from: &'a Hop,
     head: &Parts,
@@ -61,7 +63,8 @@ pub(super) fn next<'a>(
 ) -> Result<Option<Next<'a>>, Failure> {
     let (method, with_body) = match (head.status, &from.method) {
         (StatusCode::SEE_OTHER, method) if method != Method::HEAD => (Method::GET, false),
-        // All browsers do this for the two codes, although RFC 9110 advises against it.
+        // Change POST to GET on a 301 or 302, as all browsers do, although RFC 9110 advises against
+        // it.
         (StatusCode::MOVED_PERMANENTLY | StatusCode::FOUND, method) if method == Method::POST => {
             (Method::GET, false)
         }
@@ -75,6 +78,7 @@ pub(super) fn next<'a>(
         ) => (method.clone(), from.with_body),
         _ => return Ok(None),
     };
+
     let Some(location) = head.headers.get(LOCATION) else { return Ok(None) };
     let shown = &from.target.shown;
     let invalid = |rule: &str| {
@@ -84,6 +88,7 @@ pub(super) fn next<'a>(
     let text = text_of(location.as_bytes());
     let joined = from.target.url.join(&text).map_err(|_| invalid("must be a URL"))?;
     let url = parse_url(joined.as_str()).map_err(|rule| invalid(&rule.to_string()))?;
+
     if from.target.url.scheme() == "https" && url.scheme() != "https" {
         let message = format!("{shown} redirected from https to http");
         return Err(Failure::target(Reason::RedirectDowngrade, message));
@@ -91,8 +96,10 @@ pub(super) fn next<'a>(
     Ok(Some(Next { from, url, method, with_body, has_body }))
 }
 
-/// The text of a location. If it is not UTF-8 but usually Latin-1, other bytes than ASCII are
-/// percent-encoded, as in browsers. So the server gets back the bytes that it sent.
+/// Converts a `Location` header to a string.
+///
+/// If the header isn't valid UTF-8 (usually because it is Latin-1), non-ASCII bytes are
+/// percent-encoded as in browsers, so that the server receives the same bytes it sent.
 fn text_of(location: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = std::str::from_utf8(location) {
         return text.into();
@@ -108,7 +115,7 @@ fn text_of(location: &[u8]) -> Cow<'_, str> {
 }
 
 impl Next<'_> {
-    /// The next request, if the monitor and the host's policy allow its target.
+    /// Returns the next hop, provided that the monitor and the egress policy allow its target.
     pub(super) fn judged(
         self,
         within: Option<&UrlPrefix>,
@@ -123,6 +130,7 @@ impl Next<'_> {
                 format!("{shown} redirected to a URL at {origin} that is outside {prefix}");
             return Err(Failure::target(Reason::RedirectInvalid, message));
         }
+
         let invalid = |rule: &str| {
             let message = format!("{shown} redirected to a location that {rule}");
             Failure::target(Reason::RedirectInvalid, message)
@@ -135,6 +143,7 @@ impl Next<'_> {
                 "must be of the same origin, or of its host over TLS, while the request carries a body",
             ));
         }
+
         let foreign = self.from.foreign || !target.same_origin(from);
         Ok(Hop {
             target: Arc::new(target),

@@ -1,7 +1,7 @@
-//! The request of a check.
+//! Builds the HTTP requests that a check sends.
 //!
-//! Checks identify themselves with `User-Agent` and `X-Hyperverge-Check`. A monitor may replace
-//! either, or remove it with an empty value.
+//! Checks identify themselves with the `User-Agent` and `X-Hyperverge-Check` headers. A monitor can
+//! override either header, or remove it by setting an empty value.
 
 use super::cookies::Jar;
 use super::decode::ACCEPTED;
@@ -23,7 +23,7 @@ use std::sync::Arc;
 /// Methods for which servers expect a body, even an empty one.
 const AWAITING_BODY: [Method; 3] = [Method::POST, Method::PUT, Method::PATCH];
 const CHECK: HeaderName = HeaderName::from_static("x-hyperverge-check");
-/// A monitor's headers that may go to other origins, because they hold no secret.
+/// Headers that contain no secrets, and so can be sent to other origins.
 const HARMLESS: [HeaderName; 10] = [
     ACCEPT,
     ACCEPT_CHARSET,
@@ -36,7 +36,8 @@ const HARMLESS: [HeaderName; 10] = [
     PRAGMA,
     USER_AGENT,
 ];
-/// Headers that describe a body. They are removed with it (RFC 9110, section 15.4).
+/// Headers that describe the body, and are removed when a redirect drops it (RFC 9110, section
+/// 15.4).
 const OF_BODY: [HeaderName; 8] = [
     CONTENT_ENCODING,
     CONTENT_LANGUAGE,
@@ -48,10 +49,11 @@ const OF_BODY: [HeaderName; 8] = [
     HeaderName::from_static("repr-digest"),
 ];
 
-/// The headers of a monitor without headers of its own.
+/// Returns the headers sent by a monitor that has no custom headers.
 pub(in crate::probe) fn plain(user_agent: &HeaderValue) -> HeaderMap {
     let mut headers = HeaderMap::new();
-    // Each request replaces the value. It should be the first header (RFC 9110, section 7.2).
+    // Insert a placeholder so that `Host` comes first (RFC 9110, section 7.2). Each request sets
+    // the real value.
     headers.insert(HOST, HeaderValue::from_static(""));
     headers.insert(CONNECTION, HeaderValue::from_static("close"));
     headers.insert(ACCEPT, HeaderValue::from_static("*/*"));
@@ -59,21 +61,22 @@ pub(in crate::probe) fn plain(user_agent: &HeaderValue) -> HeaderMap {
     headers
 }
 
-/// What the requests of a monitor share.
+/// The headers and body shared by all of a monitor's requests.
 #[derive(Debug)]
 pub(super) struct Template {
-    /// Headers for the target's own origin. Most monitors share the plain ones.
+    /// Headers for the monitor's origin. Most monitors share a single copy of the defaults.
     own: Arc<HeaderMap>,
-    /// Headers for other origins: of the monitor's own only [`HARMLESS`] ones. `None` if they are
-    /// the same, to save memory.
+    /// Headers for other origins, with custom headers restricted to [`CROSS_ORIGIN_HEADERS`]. To
+    /// save memory, this is `None` if identical to `headers`.
     foreign: Option<HeaderMap>,
-    /// Whether to add `X-Hyperverge-Check`, for the own origin and for others.
+    /// Whether to send `X-Hyperverge-Check` to the monitor's origin and to other origins,
+    /// respectively.
     check: (bool, bool),
     pub(super) body: Bytes,
 }
 
 impl Template {
-    /// `plain` is the result of [`plain`].
+    /// Creates a template by applying `options` to `defaults`, which come from [`default_headers`].
     pub(super) fn new(options: &HttpOptions, plain: &Arc<HeaderMap>) -> Self {
         let mut own = HeaderMap::clone(plain);
         if options.compression {
@@ -83,6 +86,7 @@ impl Template {
         if let Some(value) = options.auth.as_ref().and_then(auth::fixed) {
             own.insert(AUTHORIZATION, value);
         }
+
         let mut check = (options.identify, options.identify);
         for (name, value) in lawful(&options.headers) {
             let dropped = value.is_empty();
@@ -99,16 +103,17 @@ impl Template {
                 own.insert(name, value);
             }
         }
+
         let body = options.body.clone().map_or_else(Bytes::new, Bytes::from);
         let foreign = (foreign != own).then_some(foreign);
         let own = if own == **plain { Arc::clone(plain) } else { Arc::new(own) };
         Self { own, foreign, check, body }
     }
 
-    /// Takes the credentials of `other`, unless it has its own.
+    /// Copies the `Authorization` header from `other`, unless this template already has one.
     pub(super) fn with_authorization_of(mut self, other: &Self) -> Self {
-        if let Some(value) =
-            other.own.get(AUTHORIZATION).filter(|_| !self.own.contains_key(AUTHORIZATION))
+        if let Some(value) = other.own.get(AUTHORIZATION)
+            && !self.own.contains_key(AUTHORIZATION)
         {
             self.foreign.get_or_insert_with(|| HeaderMap::clone(&self.own));
             Arc::make_mut(&mut self.own).insert(AUTHORIZATION, value.clone());
@@ -116,8 +121,10 @@ impl Template {
         self
     }
 
-    /// What a signature covers. Of the headers, those are the monitor's own, which are marked as
-    /// sensitive. Proxies may change the others.
+    /// Returns the parts of the request to sign.
+    ///
+    /// Only the monitor's custom headers (those marked as sensitive) are signed, because proxies
+    /// may modify the others.
     pub(super) fn signed_parts<'a>(&'a self, hop: &'a Hop) -> sigv4::Request<'a> {
         let is_sent =
             |name: &HeaderName| name != COOKIE && (hop.with_body || !OF_BODY.contains(name));
@@ -132,7 +139,7 @@ impl Template {
         }
     }
 
-    /// Makes a request in the form for HTTP/1.1.
+    /// Builds the request for `hop` in HTTP/1.1 form.
     pub(super) fn request(
         &self,
         hop: &Hop,
@@ -147,7 +154,9 @@ impl Template {
         };
         let mut headers = HeaderMap::clone(shared);
         if !hop.with_body {
-            OF_BODY.iter().for_each(|name| _ = headers.remove(name));
+            for name in &OF_BODY {
+                headers.remove(name);
+            }
         }
         headers.insert(HOST, hop.target.host_header.clone());
         if let Some(login) = &hop.login {
@@ -162,6 +171,7 @@ impl Template {
         if let Some(cookies) = jar.header(&hop.target.url, headers.get(COOKIE)) {
             headers.insert(COOKIE, cookies);
         }
+
         let mut uri = hop.target.uri.clone();
         if let Some(proxy) = proxy.filter(|proxy| proxy.reads(&hop.target)) {
             uri = hop.target.absolute_uri();
@@ -169,12 +179,15 @@ impl Template {
                 headers.insert(PROXY_AUTHORIZATION, value.clone());
             }
         }
+
         let body = if hop.with_body { self.body.clone() } else { Bytes::new() };
-        // HTTP/2 and HTTP/3 do not need the length, but many servers do (RFC 9110, section 8.6).
+        // `Content-Length` is optional in HTTP/2 and HTTP/3, but many servers require it (RFC 9110,
+        // section 8.6).
         let has_body = !body.is_empty() || AWAITING_BODY.contains(&hop.method);
         if has_body {
             headers.insert(CONTENT_LENGTH, body.len().into());
         }
+
         let mut request = Request::new(body);
         *request.method_mut() = hop.method.clone();
         *request.uri_mut() = uri;
@@ -183,7 +196,7 @@ impl Template {
     }
 }
 
-/// The monitor's headers. `MonitorSpec::check` has refused invalid ones.
+/// Parses the monitor's custom headers, which `MonitorSpec::check` has already validated.
 fn lawful(headers: &BTreeMap<String, String>) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
     headers.iter().filter_map(|(name, value)| {
         let name = HeaderName::from_bytes(name.as_bytes()).ok()?;

@@ -1,4 +1,4 @@
-//! What the requests of one check share.
+//! Per-check state, such as cookies and extracted values.
 
 use super::cookies::Jar;
 use super::listed;
@@ -14,38 +14,38 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use url::Url;
 
-/// The state that the requests of one check share.
+/// State shared by all the requests of one check.
 #[derive(Debug, Default)]
 pub(in crate::probe) struct Session {
     pub(super) jar: Jar,
-    /// The newest value of each name.
+    /// The latest value of each placeholder.
     pub(in crate::probe) values: Values,
-    /// Tokens, and every value that was taken.
+    /// Tokens and extracted values received during the check.
     pub(super) received: Vec<String>,
-    /// The URL that has given the last answer of a flow.
+    /// URL of the flow's most recent response.
     answered_at: Option<Url>,
-    /// The same for each taken value. A relative link continues there.
+    /// Maps each extracted value to the URL it came from, for resolving relative links.
     bases: BTreeMap<String, Url>,
-    /// Replaces the URL of the next request.
+    /// Overrides the URL of the next request.
     pub(in crate::probe) link: Option<String>,
-    /// `until` of the last step is not true yet.
+    /// Whether the last step's `until` condition is still unmet.
     pub(in crate::probe) is_pending: bool,
-    /// Set if the caller reads the answer itself.
+    /// Holds the final response, if the caller wants to inspect it.
     pub(super) last: Option<Box<LastAnswer>>,
-    /// Set if a person wants to see the answers.
+    /// Collects the responses, if a user requested a preview.
     pub(super) preview: Option<Box<Preview>>,
 }
 
-/// The final answer of a request whose status was the expected one.
+/// The final response to a request, captured if it had the expected status.
 #[derive(Debug, Default)]
 pub(in crate::probe) struct LastAnswer {
-    /// Headers and trailers.
+    /// The response headers, including trailers.
     pub(in crate::probe) fields: HeaderMap,
     pub(in crate::probe) body: Vec<u8>,
 }
 
 impl Session {
-    /// A session that keeps the answer for [`Self::take_answer`].
+    /// Creates a session that captures the final response for [`Self::take_response`].
     pub(in crate::probe) fn keeping_answer() -> Self {
         Self { last: Some(Box::default()), ..Self::default() }
     }
@@ -54,7 +54,7 @@ impl Session {
         *self.last.take().unwrap_or_default()
     }
 
-    /// A session whose requests may use `{{uuid}}`.
+    /// Creates a session with a random value for the `{{uuid}}` placeholder.
     pub(in crate::probe) fn with_id() -> Self {
         let id = uuid::Builder::from_random_bytes(clock::random_id()).into_uuid();
         Self {
@@ -63,13 +63,13 @@ impl Session {
         }
     }
 
-    /// Keeps the cookies and the URL of a final answer for later steps.
+    /// Records the cookies and URL of a final response for later steps.
     pub(super) fn note_answer(&mut self, url: &Url, head: &Parts) {
         self.jar.take(url, &head.headers);
         self.answered_at = Some(url.clone());
     }
 
-    /// Keeps a value of an answer for later steps.
+    /// Stores a value extracted from a response for later steps.
     pub(super) fn take(&mut self, name: String, value: Value) {
         let secret = text(&value);
         if !self.received.contains(&secret) {
@@ -79,30 +79,33 @@ impl Session {
         self.values.insert(name, value);
     }
 
-    /// Where the taken value `name` leads as a link. `None` if it is none.
+    /// Resolves the extracted value `name` as a link. Returns `None` if it isn't a valid link.
     pub(in crate::probe) fn resolve(&self, name: &str) -> Option<Url> {
         let link = self.values.get(name)?.as_str().filter(|link| !link.trim().is_empty())?;
         self.bases.get(name)?.join(link).ok()
     }
 
-    /// The text for `{{name}}`. A name that a step has taken wins over a built-in one.
+    /// Returns the substitution for `{{name}}`. Extracted values take precedence over built-in
+    /// placeholders.
     pub(super) fn value(&self, name: &str, now_ms: i64) -> String {
         self.values.get(name).map(text).or_else(|| time(name, now_ms)).unwrap_or_default()
     }
 
-    /// Keeps a preview of the answers, if the context asks for that.
+    /// Enables response previews if `context` requests them.
     pub(in crate::probe) fn within(self, context: &ProbeContext) -> Self {
         Self { preview: context.is_previewing().then(Box::default), ..self }
     }
 
-    /// Adds an answer to the preview. It replaces an earlier try of the same step.
+    /// Adds a response to the preview, replacing any earlier attempt at the same step.
     pub(super) fn show(&mut self, step: Option<&str>, head: &Parts, body: &[u8], is_cut: bool) {
-        let (Some(preview), step) = (&mut self.preview, step.unwrap_or_default()) else { return };
+        let Some(preview) = &mut self.preview else { return };
+        let step = step.unwrap_or_default();
         preview.answers.retain(|answer| answer.step != step);
         preview.answers.push(previewed(step, head.status.as_u16(), &listed(head), body, is_cut));
     }
 
-    /// Adds the preview, and everything that the target gave to this check for its later requests.
+    /// Adds the preview to `output`, along with the tokens, values and cookies received from the
+    /// target.
     pub(in crate::probe) fn end(self, mut ended: Ended) -> Ended {
         ended.seen.preview = self.preview;
         Ended { received: self.received.into_iter().chain(self.jar.values).collect(), ..ended }
@@ -112,7 +115,7 @@ impl Session {
 fn text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
-        // JSON would write 3.0 for 3.
+        // Format as an `f64`, because JSON serialisation would write 3 as `3.0`.
         Value::Number(number) if number.is_f64() => number.as_f64().unwrap_or_default().to_string(),
         other => other.to_string(),
     }

@@ -1,4 +1,4 @@
-//! The stream of a request: a plain connection, TLS over it, or TLS to a target through a proxy.
+//! The transport for a request: plain TCP, TLS, or TLS tunnelled through a proxy.
 
 use crate::probe::wire::{Stamped, Wire};
 use std::io::{self, IoSlice};
@@ -8,18 +8,18 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 
-/// See the documentation of this module. The large variants are in boxes, because every check holds
-/// this value.
+/// A connection to a target or proxy. The large variants are boxed because every check holds a
+/// `Stream`.
 #[derive(Debug)]
 pub(in crate::probe) enum Stream {
     Plain(Wire),
     Tls(Box<TlsStream<Wire>>),
-    /// Through a proxy.
+    /// TLS to the target, tunnelled through a proxy.
     Tunnel(Box<TlsStream<Self>>),
 }
 
 impl Stream {
-    /// The protocol that was negotiated with ALPN.
+    /// Returns the protocol negotiated with ALPN.
     pub(super) fn protocol(&self) -> Option<&[u8]> {
         match self {
             Self::Plain(_) => None,
@@ -110,8 +110,8 @@ impl AsyncWrite for Stream {
         }
     }
 
-    /// Ends the stream. TLS sends its closing message. A plain connection is simply closed, which
-    /// saves a system call for each check.
+    /// Sends `close_notify` on TLS streams. Plain connections are closed without a shutdown, which
+    /// saves one system call per check.
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut *self {
             Self::Plain(_) => Poll::Ready(Ok(())),

@@ -1,4 +1,4 @@
-//! The parts of a URL that a connection and a request need.
+//! Splits a URL into the parts needed to connect and send a request.
 
 use crate::probe::ProbeContext;
 use crate::probe::endpoint::server_name;
@@ -17,17 +17,17 @@ pub(super) struct Target {
     pub(super) url: Url,
     pub(super) port: u16,
     pub(super) destination: Destination,
-    /// The name to verify. `Some` exactly if the target uses TLS.
+    /// The name to verify the certificate against, or `None` if the target doesn't use TLS.
     pub(super) server_name: Option<ServerName<'static>>,
     pub(super) host_header: HeaderValue,
     /// Path and query, for the request line.
     pub(super) uri: Uri,
-    /// Host and port for messages. Paths and queries may hold tokens, so messages never contain
-    /// them.
+    /// Host and port, for use in failure messages. The path and query are omitted because they may
+    /// contain tokens.
     pub(super) shown: String,
 }
 
-/// Why a URL cannot be a target.
+/// The reason a URL can't be used as a target.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum TargetError {
     Refused(AddressRule),
@@ -35,7 +35,7 @@ pub(super) enum TargetError {
 }
 
 impl TargetError {
-    /// Makes the failure. `unusable` is called if the URL itself is invalid.
+    /// Converts the error to a check failure, using `on_invalid` if the URL itself is invalid.
     pub(super) fn into_failure(self, unusable: impl FnOnce(&str) -> Failure) -> Failure {
         match self {
             Self::Refused(rule) => Failure::policy(Reason::PolicyAddress, &rule),
@@ -45,7 +45,7 @@ impl TargetError {
 }
 
 impl Target {
-    /// Reads the URL `text`, which is called `what` in a refusal.
+    /// Parses a target URL. `label` identifies the URL in error messages.
     pub(super) fn parse(context: &ProbeContext, text: &str, what: &str) -> Result<Self, Failure> {
         let refuse =
             |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("{what} {rule}"));
@@ -53,8 +53,9 @@ impl Target {
         Self::new(url, &context.0.egress).map_err(|error| error.into_failure(refuse))
     }
 
-    /// Makes a target of `url`, which `parse_url` must have accepted. Checks its host against the
-    /// policy, as far as that is possible without the network.
+    /// Creates a target from `url`, which must have been validated by `parse_url`.
+    ///
+    /// The host is checked against the egress policy as far as possible without a DNS lookup.
     pub(super) fn new(url: Url, egress: &EgressPolicy) -> Result<Self, TargetError> {
         use TargetError::Unusable;
         let destination = egress.judge_url_host(&url).map_err(TargetError::Refused)?;
@@ -64,12 +65,14 @@ impl Target {
             "https" => Some(server_name(&host).ok_or(Unusable("must name a host TLS can verify"))?),
             _ => None,
         };
+
         let shown = match url.port() {
             Some(port) => format!("{host}:{port}"),
             None => host.to_string(),
         };
         let host_header =
             HeaderValue::try_from(&shown).map_err(|_| Unusable("must name a host for a header"))?;
+
         let path = match url.query() {
             Some(query) => format!("{}?{query}", url.path()),
             None => url.path().to_owned(),
@@ -80,14 +83,14 @@ impl Target {
         Ok(Self { port, destination, server_name, host_header, uri, shown, url })
     }
 
-    /// Whether this is the same scheme, host and port as `other`.
+    /// Returns `true` if both targets have the same scheme, host and port.
     pub(super) fn same_origin(&self, other: &Self) -> bool {
         self.url.scheme() == other.url.scheme()
             && self.url.host() == other.url.host()
             && self.port == other.port
     }
 
-    /// Whether this is the host of `other`, with `https` instead of `http`.
+    /// Returns `true` if this target has the same host as `other`, but uses HTTPS instead of HTTP.
     pub(super) fn secures(&self, other: &Self) -> bool {
         self.url.host() == other.url.host()
             && (self.url.scheme(), other.url.scheme()) == ("https", "http")
@@ -95,7 +98,7 @@ impl Target {
 }
 
 impl Target {
-    /// Host and port, also if it is the default port.
+    /// Returns `host:port`, including the port even if it is the default.
     pub(super) fn authority(&self) -> String {
         match self.url.host() {
             Some(host) => format!("{host}:{}", self.port),
@@ -103,7 +106,7 @@ impl Target {
         }
     }
 
-    /// The whole URL, for a proxy and for HTTP/2.
+    /// Returns the absolute URI, as required by proxies and HTTP/2.
     pub(super) fn absolute_uri(&self) -> Uri {
         let mut parts = self.uri.clone().into_parts();
         parts.scheme = Some(match self.server_name {
@@ -111,12 +114,12 @@ impl Target {
             None => Scheme::HTTP,
         });
         parts.authority = Authority::try_from(self.shown.as_str()).ok();
-        // Both parts come from one URL, so this cannot fail.
+        // This can't fail, because the scheme and authority come from a valid URL.
         Uri::from_parts(parts).unwrap_or_else(|_| self.uri.clone())
     }
 
-    /// Converts a request to the form for HTTP/2 and HTTP/3: the host is in the URI, and there are
-    /// no headers about the connection.
+    /// Converts a request for HTTP/2 or HTTP/3 by moving the host into the URI and removing
+    /// connection-specific headers.
     pub(super) fn absolute<B>(&self, mut request: Request<B>) -> Request<B> {
         *request.uri_mut() = self.absolute_uri();
         request.headers_mut().remove(HOST);

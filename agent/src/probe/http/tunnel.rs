@@ -1,4 +1,4 @@
-//! A tunnel through a monitor's proxy, for a WebSocket.
+//! Tunnels a WebSocket connection through a monitor's proxy.
 
 use super::proxy::Proxy;
 use super::stream::Stream;
@@ -20,7 +20,7 @@ pub(in crate::probe) struct Tunnel {
 }
 
 impl Tunnel {
-    /// `None` if the monitor has no proxy.
+    /// Prepares a tunnel, or returns `None` if the monitor has no proxy.
     pub(in crate::probe) fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
@@ -31,7 +31,7 @@ impl Tunnel {
         Ok(Some(Box::new(Self { proxy: proxy.tunnelling(true), target })))
     }
 
-    /// Connects, and makes the handshake of `tls` with the target.
+    /// Opens the tunnel and, if `tls` is set, performs a TLS handshake with the target.
     pub(in crate::probe) async fn open(
         &self,
         context: &ProbeContext,

@@ -1,8 +1,8 @@
-//! brotli (RFC 7932), with a count of its memory.
+//! A brotli (RFC 7932) decoder that tracks its memory usage.
 //!
-//! The stream decides how much memory its decoder needs: a window of up to 16 MiB and tables. The
-//! header of the stream does not say it exactly, and the window is often much smaller than
-//! announced. So the memory is counted when it is allocated.
+//! Depending on the input, the decoder needs a window of up to 16 MiB plus tables. The stream
+//! header doesn't give an exact figure, and the window is often much smaller than declared, so
+//! memory is counted as it is allocated.
 
 use brotli_decompressor::writer::DecompressorWriterCustomAlloc;
 use brotli_decompressor::{Allocator, SliceWrapper, StandardAlloc};
@@ -10,13 +10,13 @@ use std::io::{self, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Bytes that are passed on at once.
+/// Size of the output buffer in bytes.
 const BUFFER: usize = 4 * 1024;
 
 type Bytes = <StandardAlloc as Allocator<u8>>::AllocatedMemory;
 type Decoder<W> = DecompressorWriterCustomAlloc<W, Bytes, Counted, Counted, Counted>;
 
-/// Writes the decoded data to `W`.
+/// A brotli decoder that writes its output to `W`.
 pub(super) struct Unbrotli<W: Write> {
     decoder: Decoder<W>,
     taken: Arc<AtomicUsize>,
@@ -35,7 +35,7 @@ impl<W: Write> Unbrotli<W> {
         self.decoder.write_all(chunk)
     }
 
-    /// Ends the data. The stream must be complete.
+    /// Signals the end of the input, returning an error if the stream is incomplete.
     pub(super) fn finish(&mut self) -> io::Result<()> {
         self.decoder.close()
     }
@@ -44,14 +44,14 @@ impl<W: Write> Unbrotli<W> {
         self.decoder.get_mut()
     }
 
-    /// The memory that it uses now, in bytes.
+    /// Returns the decoder's current memory usage in bytes.
     pub(super) fn memory(&self) -> usize {
         self.taken.load(Ordering::Relaxed)
     }
 }
 
-/// The allocator of the library, with a count of allocated bytes. The decoder uses three, which
-/// share the count.
+/// Wraps brotli's standard allocator to count allocated bytes. A decoder's three allocators share
+/// one counter.
 #[derive(Debug, Clone, Default)]
 struct Counted(Arc<AtomicUsize>);
 

@@ -1,5 +1,5 @@
-//! Opens the connection for a request: finds the addresses, uses the proxy, makes the TLS handshake
-//! and chooses the version of HTTP.
+//! Opens the connection for a request, handling DNS resolution, proxies, TLS and HTTP version
+//! selection.
 
 use super::exchange::Exchange;
 use super::proxy::Proxy;
@@ -17,12 +17,12 @@ use hyperverge_protocol::egress::no_proxy;
 use hyperverge_protocol::monitor::{HttpVersion, MonitorSpec, TlsOptions};
 use hyperverge_protocol::outcome::{Observation, Reason};
 
-/// What all connections of a monitor share.
+/// Opens connections using a monitor's network, proxy and TLS settings.
 #[derive(Debug)]
 pub(super) struct Way {
     version: HttpVersion,
     proxy: Option<Box<Proxy>>,
-    /// The proxy of `[egress]`, unless the monitor has its own.
+    /// The agent's `[egress]` proxy, used only if the monitor doesn't configure a proxy.
     host_proxy: Option<Box<Proxy>>,
     routes: Ways<Route>,
     clients: Ways<TlsClient>,
@@ -31,7 +31,7 @@ pub(super) struct Way {
 #[derive(Debug)]
 struct Ways<T> {
     own: T,
-    /// For hosts that the monitor does not name.
+    /// The value used for any host other than the monitor's target.
     elsewhere: T,
 }
 
@@ -60,6 +60,7 @@ impl Way {
         let tls = |options: &TlsOptions| context.0.tls.client(options, spec.verifies(), protocols);
         let route = Route::new(&spec.network);
         let foreign = tls::elsewhere(&spec.tls);
+
         let proxy = spec
             .http
             .proxy
@@ -67,6 +68,7 @@ impl Way {
             .map(|text| Proxy::new(context, text, route.elsewhere()))
             .map(|proxy| proxy.map(|it| Box::new(it.tunnelling(version == HttpVersion::Http2))));
         let of_host = context.0.rules.proxy.as_ref().filter(|_| proxy.is_none());
+
         Ok(Self {
             version,
             host_proxy: of_host.map(|it| Proxy::of_host(context, it).map(Box::new)).transpose()?,
@@ -76,7 +78,7 @@ impl Way {
         })
     }
 
-    /// The proxy for `target`. `own_host` is as for [`Self::open`].
+    /// Returns the proxy to use for `target`, if any. See [`Self::connect`] for `is_monitor_host`.
     pub(super) fn proxy(
         &self,
         context: &ProbeContext,
@@ -89,6 +91,7 @@ impl Way {
         if no_proxy::lists(&context.0.rules.no_proxy, host, fixed) {
             return Ok(None);
         }
+
         let what = match self.version {
             HttpVersion::Http3 => "HTTP/3",
             HttpVersion::Http2 if target.server_name.is_none() => "HTTP/2 without TLS",
@@ -101,9 +104,11 @@ impl Way {
         Err(Failure::unsupported(Reason::UnsupportedSpec, message))
     }
 
-    /// Connects to the target of `hop`. `own_host` says whether that is the monitor's own host,
-    /// whose addresses apply to all its ports. Client certificate, pins and name of the section
-    /// `tls` are only for the monitor's own origin.
+    /// Connects to the target of `hop`.
+    ///
+    /// If `is_monitor_host` is set, the monitor's fixed addresses are used, regardless of the port.
+    /// The client certificate, pins and server name from the `tls` section apply only to the
+    /// monitor's origin.
     pub(super) async fn open<'t>(
         &self,
         context: &ProbeContext,
@@ -117,15 +122,17 @@ impl Way {
         let leg = Leg { route, tls };
         let name = target.server_name.as_ref();
         let proxy = self.proxy(context, target, own_host)?;
+
         if self.version == HttpVersion::Http3 {
             let Some(name) = name else { return Err(plain(target)) };
             let (destination, port) = (&target.destination, target.port);
             let whom = QuicTarget { destination, port, name, shown: &target.shown };
-            // In a box, because few checks need so much memory.
+            // Box the future, because it is large and few checks use HTTP/3.
             let connecting =
                 Box::pin(quic::connect(context, leg.route, whom, leg.tls, deadline, seen));
             return Ok(Exchange::http3(connecting.await?, target));
         }
+
         let stream = match (proxy, name) {
             (None, None) => Stream::Plain(leg.dial(context, target, deadline, seen).await?),
             (None, Some(name)) => {
@@ -145,7 +152,7 @@ impl Way {
         self.speak(stream, target)
     }
 
-    /// Chooses the version: the requested one, or the negotiated one.
+    /// Creates an exchange using the configured HTTP version, or the negotiated version for `auto`.
     fn speak<'t>(&self, stream: Stream, target: &'t Target) -> Result<Exchange<'t>, Failure> {
         let secure = target.server_name.is_some();
         let agreed = stream.protocol() == Some(b"h2");
@@ -173,8 +180,8 @@ impl Leg<'_> {
     }
 }
 
-/// The failure of a redirect to `http` if the monitor demands HTTP/3. (The target itself is
-/// `https`, see `MonitorSpec::check`.)
+/// Returns the failure for an HTTP/3 monitor that is redirected to an `http` URL.
+/// `MonitorSpec::check` ensures that the initial target uses `https`.
 fn plain(target: &Target) -> Failure {
     let message = format!("{} would have to be asked in HTTP/3 without TLS", target.shown);
     Failure::target(Reason::HttpVersion, message)

@@ -1,4 +1,4 @@
-//! ICMP error messages for a request, as text.
+//! Human-readable descriptions of ICMP errors.
 
 use super::packet::Version;
 use std::fmt;
@@ -21,7 +21,7 @@ impl Fault {
         lost.then_some(Self { version, kind, code })
     }
 
-    /// The meanings in IANA's registries for ICMP and ICMPv6.
+    /// Describes the error according to the IANA registries for ICMP and ICMPv6.
     fn words(self) -> &'static str {
         match (self.version, self.kind, self.code) {
             (Version::V4, 3, 0 | 6) => "the network is unreachable",

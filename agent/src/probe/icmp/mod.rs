@@ -1,15 +1,15 @@
-//! `kind: icmp`: echo requests to one address, how many were answered, and how fast.
+//! The ICMP probe (`kind: icmp`), which measures packet loss and round-trip time to one address.
 //!
-//! Requests leave `spacing` apart. The check ends with the last answer, or at its timeout. An error
-//! message counts as an answer, but not as a reply. If a name has several addresses, the next one
-//! is pinged if the first has not replied at all.
+//! Echo requests are sent `spacing` apart. The check ends when every request has a response, or
+//! when it times out. An ICMP error counts as a response, but not as an echo reply. If a name has
+//! several addresses and one doesn't reply at all, the next is tried.
 //!
-//! `processing` is the mean round trip. So `latency` compares the lookup and one round trip, as an
-//! ordinary client sees them.
+//! The `processing` phase is the mean round-trip time, so `latency` covers the DNS lookup and one
+//! round trip, as an ordinary client would experience.
 //!
-//! `packet.rs` and `fault.rs` read and write messages. `socket.rs` opens sockets, and `stamps.rs`
-//! reads time stamps of the kernel. `shared.rs` has the socket that all checks share, and
-//! `round.rs` the requests of one check.
+//! `packet.rs` and `fault.rs` encode and decode messages, `socket.rs` opens sockets, and
+//! `timestamps.rs` reads kernel timestamps. `shared.rs` contains the socket shared by all checks,
+//! and `round.rs` tracks the requests of one check.
 
 pub mod fault;
 pub mod packet;
@@ -40,7 +40,7 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use tokio::time::Instant;
 
-/// A prepared monitor of this kind.
+/// A probe that pings a host.
 #[derive(Debug)]
 pub struct IcmpProbe {
     destination: Destination,
@@ -84,7 +84,7 @@ impl Probe for IcmpProbe {
 }
 
 impl IcmpProbe {
-    /// Sends all requests, waits for the answers, and notes the results.
+    /// Sends all echo requests, waits for the responses and records the results.
     async fn ping(
         &self,
         context: &ProbeContext,
@@ -100,9 +100,10 @@ impl IcmpProbe {
                 hear_out(&round, deadline).await;
                 (round, all_sent)
             }
-            // In a box, because most targets have only one address.
+            // Box the future, because few targets have more than one address.
             several => Box::pin(self.any(context, several, deadline, seen)).await?,
         };
+
         seen.address = Some(SocketAddr::new(round.to, 0));
         let summary = round.summary();
         add(&mut seen.phases.processing, summary.mean);
@@ -111,7 +112,8 @@ impl IcmpProbe {
         judged
     }
 
-    /// Pings one address after another until one replies. Earlier ones may still reply meanwhile.
+    /// Pings each address in turn until one replies. Late replies from earlier addresses still
+    /// count.
     async fn any(
         &self,
         context: &ProbeContext,
@@ -128,18 +130,19 @@ impl IcmpProbe {
                         silent.extend(earlier);
                         round
                     }
-                    // This host cannot reach any other address, so this one may use all the time
-                    // that is left.
+                    // No other address is reachable, so spend the remaining time waiting for the
+                    // previous one.
                     (Err(_), Some(earlier)) => {
                         hear_out(&earlier, deadline).await;
                         break (earlier, true);
                     }
                     (Err(failure), None) => return Err(failure),
                 };
+
             let all_sent = self.others(&mut round, deadline).await?;
             let another = left.peek().is_some() && self.has_time(deadline);
             if another {
-                // Only the replies matter here, not the end of the wait.
+                // Ignore a timeout, because the reply count is checked below.
                 let _over = tokio::time::timeout(PING_PATIENCE, round.complete()).await;
             }
             if !another || round.summary().facts.received > 0 {
@@ -148,19 +151,20 @@ impl IcmpProbe {
             }
             silent.push(round);
         };
+
         let replied = |round: &Round| round.summary().facts.received > 0;
         let late = silent.into_iter().find(replied).filter(|_| !replied(&round));
         Ok(late.map_or((round, all_sent), |late| (late, true)))
     }
 
-    /// Whether there is time to wait for this address and then to send all requests to the next
-    /// one.
+    /// Returns `true` if there is time to wait for the current address and then send all requests
+    /// to the next.
     fn has_time(&self, deadline: &Deadline<'_>) -> bool {
         let needed = self.options.spacing.0 * u32::from(self.options.packets);
         deadline.remaining(clock::monotonic()) >= needed + PING_PATIENCE
     }
 
-    /// The addresses to try, in order. The policy allows all of them.
+    /// Returns the addresses allowed by the egress policy, in the order to try them.
     async fn addresses(
         &self,
         context: &ProbeContext,
@@ -176,7 +180,7 @@ impl IcmpProbe {
         Ok(in_order(&addresses).collect::<Vec<_>>().into())
     }
 
-    /// Sends the first request to the first address that this host can reach.
+    /// Starts a round with the first address that is reachable from this host.
     fn first(
         &self,
         context: &ProbeContext,
@@ -195,6 +199,7 @@ impl IcmpProbe {
                 Err(failure) => return Err(failure),
             }
         }
+
         let none = || Failure::target(Reason::DnsNoAddress, "the target has no address");
         Err(refused.unwrap_or_else(none))
     }
@@ -216,7 +221,7 @@ impl IcmpProbe {
         Ok(round)
     }
 
-    /// Sends the other requests, `spacing` apart. Returns `false` if the time ran out before.
+    /// Sends the remaining requests, `spacing` apart. Returns `false` if the deadline passes first.
     async fn others(
         &self,
         round: &mut Round,
@@ -233,7 +238,8 @@ impl IcmpProbe {
         Ok(true)
     }
 
-    /// Whether there were replies, and whether the target can be the cause of missing ones.
+    /// Returns an error if there were no replies, or if the agent's host may have caused packet
+    /// loss.
     fn loss(&self, round: &Round, summary: &Summary) -> Result<(), Failure> {
         let facts = &summary.facts;
         if facts.received < facts.sent && round.overflowed() {
@@ -247,6 +253,7 @@ impl IcmpProbe {
         if facts.received > 0 {
             return Ok(());
         }
+
         let to = round.to;
         if let Some((fault, by)) = summary.fault {
             let by = by.map_or_else(|| "a router".to_owned(), |by| by.to_string());
@@ -260,8 +267,8 @@ impl IcmpProbe {
         Err(Failure::target(Reason::IcmpNoReply, message))
     }
 
-    /// The failure if the time ran out before all requests were sent. The rules for monitors make
-    /// sure that there is enough time, except for a slow lookup.
+    /// Returns the failure for a check that timed out before sending all its requests. Monitor
+    /// validation guarantees enough time unless the DNS lookup is slow.
     fn unsent(&self, seen: &Observation) -> Failure {
         let needed = self.options.spacing.0 * u32::from(self.options.packets);
         let looking_up = seen.phases.resolve.unwrap_or_default();
@@ -278,24 +285,24 @@ impl IcmpProbe {
     }
 }
 
-/// Waits for the missing answers of a round.
+/// Waits until the deadline for a round's outstanding responses.
 async fn hear_out(round: &Round, deadline: &mut Deadline<'_>) {
     if deadline.within(Phase::Processing, round.complete()).await.is_err() {
         round.look();
     }
 }
 
-/// Why this process may ping.
+/// The privilege that allows this process to ping.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Right {
-    /// Its group is in `net.ipv4.ping_group_range`.
+    /// The process's group is in `net.ipv4.ping_group_range`.
     PingSockets,
-    /// It has CAP_NET_RAW.
+    /// The process has `CAP_NET_RAW`.
     RawSockets,
 }
 
-/// Whether this host allows pings, over IPv4 or IPv6. If not, returns the failure that every check
-/// of this kind would have.
+/// Checks whether this process can ping over IPv4 or IPv6. If it can't, returns the failure that
+/// every ICMP check would report.
 pub fn right_to_ping() -> Result<Right, Failure> {
     let open = |version| {
         let flavour = Flavour { version, ttl: None, dont_fragment: false };
@@ -318,7 +325,8 @@ fn no_socket(error: &io::Error) -> Failure {
     })
 }
 
-/// The failure if this host could not send a request. It does not accuse the target.
+/// Returns the failure for a request that couldn't be sent, attributed to the agent rather than the
+/// target.
 fn not_sent(to: IpAddr, error: &io::Error) -> Failure {
     let unsupported =
         |reason, what: &str| Failure::unsupported(reason, format!("the agent's host {what} {to}"));
@@ -326,7 +334,7 @@ fn not_sent(to: IpAddr, error: &io::Error) -> Failure {
         ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable => {
             unsupported(Reason::UnsupportedFamily, "has no route to")
         }
-        // Without a local address of the family, nothing can be sent.
+        // The host has no local address in the target's address family.
         ErrorKind::AddrNotAvailable => {
             unsupported(Reason::UnsupportedFamily, "has no address to reach")
         }

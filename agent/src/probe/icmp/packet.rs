@@ -1,18 +1,19 @@
-//! Encodes echo requests, and decodes what comes back (RFC 792, RFC 4443).
+//! Encodes echo requests and decodes responses (RFC 792, RFC 4443).
 //!
-//! Each request contains a [`Token`]: a random number of this process, which only somebody on the
-//! path can know, and the number of the request. The identifier and the sequence in the header are
-//! too short for that, and ping sockets choose the identifier themselves. An error message quotes
-//! the beginning of the request, which may end before the token (RFC 792). Then sequence and
-//! destination identify the request.
+//! Each request carries a [`Token`], made of a serial number and a per-process nonce that only an
+//! on-path observer could know. The header's identifier and sequence number are too short for this
+//! purpose, and ping sockets choose the identifier themselves.
+//!
+//! An ICMP error quotes only the start of the request, which may exclude the token (RFC 792). In
+//! that case, the request is identified by its sequence number and destination.
 
 use super::fault::Fault;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// Type, code, checksum, identifier and sequence.
+/// Size of the ICMP header: type, code, checksum, identifier and sequence number.
 pub(super) const HEADER_BYTES: usize = 8;
 const TOKEN_BYTES: usize = 16;
-/// The longest request, which fits into an Ethernet frame.
+/// Maximum size of a request, chosen to fit in an Ethernet frame.
 pub(super) const REQUEST_BYTES: usize = HEADER_BYTES + 1_472;
 
 /// ICMP or ICMPv6.
@@ -23,12 +24,12 @@ pub enum Version {
 }
 
 impl Version {
-    /// The version for an address.
+    /// Returns the ICMP version for the family of `address`.
     pub(super) fn of(address: IpAddr) -> Self {
         if address.is_ipv6() { Self::V6 } else { Self::V4 }
     }
 
-    /// The types of the echo request and its reply.
+    /// Returns the ICMP type numbers for echo request and echo reply.
     pub(super) fn echo(self) -> (u8, u8) {
         match self {
             Self::V4 => (8, 0),
@@ -37,7 +38,7 @@ impl Version {
     }
 }
 
-/// Identifies a request of this process.
+/// Identifies an echo request sent by this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Token {
     pub(super) nonce: u64,
@@ -45,7 +46,7 @@ pub struct Token {
 }
 
 impl Token {
-    /// The sequence number for this token.
+    /// Returns the ICMP sequence number for this token.
     pub(super) fn sequence(self) -> u16 {
         (self.serial & 0xffff) as u16
     }
@@ -57,24 +58,25 @@ impl Token {
     }
 }
 
-/// A received message.
+/// A received ICMP message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Message {
     Reply(Token),
     Fault(Fault, Quoted),
 }
 
-/// The part of the request that an error message quotes.
+/// The part of a request that is quoted in an ICMP error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quoted {
     pub(super) id: u16,
     pub(super) sequence: u16,
     pub(super) token: Option<Token>,
-    /// `None` if the socket knows the destination, and not the message.
+    /// `None` if the destination is reported by the socket rather than included in the message.
     pub(super) destination: Option<IpAddr>,
 }
 
-/// Writes a request with `payload` bytes of payload to `buffer`, and returns it.
+/// Encodes an echo request with `payload_len` bytes of payload into `buffer`, and returns the
+/// packet.
 pub(super) fn request(
     version: Version,
     id: u16,
@@ -92,7 +94,9 @@ pub(super) fn request(
     for (place, byte) in packet[24..].iter_mut().enumerate() {
         *byte = (place & 0xff) as u8;
     }
-    // The kernel calculates it for IPv6, where it covers the addresses, and for ping sockets.
+
+    // The kernel computes the checksum for ping sockets and for IPv6, where it also covers the
+    // addresses.
     if version == Version::V4 {
         let sum = checksum(packet);
         packet[2..4].copy_from_slice(&sum.to_be_bytes());
@@ -100,7 +104,7 @@ pub(super) fn request(
     packet
 }
 
-/// The internet checksum (RFC 1071). The checksum field in `bytes` must be zero.
+/// Computes the Internet checksum (RFC 1071). The checksum field in `bytes` must be zero.
 fn checksum(bytes: &[u8]) -> u16 {
     let (pairs, last) = bytes.as_chunks::<2>();
     let sum: u32 = pairs.iter().map(|pair| u32::from(u16::from_be_bytes(*pair))).sum();
@@ -111,13 +115,15 @@ fn checksum(bytes: &[u8]) -> u16 {
     !(sum as u16)
 }
 
-/// Reads a message without its IP header. Returns `None` if it is neither a reply nor an error.
+/// Parses an ICMP message that has no IP header. Returns `None` unless it is an echo reply or an
+/// error.
 pub fn read(version: Version, message: &[u8]) -> Option<Message> {
     let (header, rest) = message.split_first_chunk::<HEADER_BYTES>()?;
     let (kind, code) = (header[0], header[1]);
     if kind == version.echo().1 {
         return Token::read(rest).map(Message::Reply);
     }
+
     let fault = Fault::new(version, kind, code)?;
     let (destination, request) = match version {
         Version::V4 => embedded_v4(rest)?,
@@ -132,7 +138,7 @@ pub fn without_header(packet: &[u8]) -> Option<&[u8]> {
     packet.get(length.max(20)..)
 }
 
-/// Reads the quoted beginning of a request.
+/// Parses the start of a request as quoted in an ICMP error.
 pub(super) fn quoted(
     version: Version,
     request: &[u8],
@@ -190,7 +196,7 @@ mod tests {
         request(version, 77, TOKEN, 32, &mut [0; REQUEST_BYTES]).to_vec()
     }
 
-    /// An error message that quotes `keep` bytes of a request behind its IP header.
+    /// Builds an ICMP error that quotes an IP header and the first `quoted_len` bytes of a request.
     fn error(version: Version, kind: u8, code: u8, keep: usize) -> Vec<u8> {
         let mut message = vec![kind, code, 0, 0, 0, 0, 0, 0];
         match version {

@@ -1,4 +1,4 @@
-//! The requests of one check, and their answers.
+//! Tracks the echo requests of one check and their responses.
 
 use super::fault::Fault;
 use super::shared::{PingSocket, lock};
@@ -10,21 +10,21 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
-/// The answer to one request.
+/// The response to one echo request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Answer {
-    /// A reply, with its round trip.
+    /// An echo reply, with its round-trip time.
     Reply(Duration),
-    /// An error message, and its sender.
+    /// An ICMP error, with the address of its sender.
     Fault(Fault, Option<IpAddr>),
 }
 
-/// The answers of a check so far. The reader of the socket adds them.
+/// Collects a check's responses from the task that reads the socket.
 #[derive(Debug)]
 pub(super) struct Heard {
     tally: Mutex<Tally>,
     all: Notify,
-    /// Later answers are too late.
+    /// Responses received after this time are ignored.
     end: Instant,
 }
 
@@ -35,23 +35,24 @@ struct Tally {
 }
 
 impl Heard {
-    /// For a check with `requests` requests that ends at `end`.
+    /// Creates a collector that expects `request_count` responses by `deadline`.
     pub(super) fn new(requests: usize, end: Instant) -> Self {
         let tally = Tally { answers: vec![None; requests], open: requests };
         Self { tally: Mutex::new(tally), all: Notify::new(), end }
     }
 
-    /// Whether the check has ended at `at`.
+    /// Returns `true` if `at` is after the check's deadline.
     pub(super) fn is_over(&self, at: Instant) -> bool {
         at > self.end
     }
 
-    /// Number of requests without an answer.
+    /// Returns the number of requests still awaiting a response.
     pub(super) fn open(&self) -> usize {
         lock(&self.tally).open
     }
 
-    /// Notes the answer to request `index`. The last one wakes the check.
+    /// Records the response to request `index`, and wakes the check once all responses have
+    /// arrived.
     pub(super) fn hear(&self, index: usize, answer: Answer) {
         let mut tally = lock(&self.tally);
         if let Some(place @ None) = tally.answers.get_mut(index) {
@@ -65,7 +66,7 @@ impl Heard {
     }
 }
 
-/// The requests of a check to one address.
+/// A series of echo requests to one address.
 #[derive(Debug)]
 pub(super) struct Round {
     socket: Arc<PingSocket>,
@@ -85,7 +86,7 @@ impl Drop for Round {
 }
 
 impl Round {
-    /// A round of `requests` requests. None of them is sent yet.
+    /// Creates a round of `request_count` requests without sending any.
     pub(super) fn new(
         socket: Arc<PingSocket>,
         to: IpAddr,
@@ -106,14 +107,14 @@ impl Round {
         Ok(())
     }
 
-    /// Waits until every request has an answer.
+    /// Waits until every request has a response.
     pub(super) async fn complete(&self) {
         if self.heard.open() > 0 {
             self.heard.all.notified().await;
         }
     }
 
-    /// Reads the socket once more before the check gives up; see [`PingSocket::drain`].
+    /// Reads any queued responses before the check times out. See [`PingSocket::drain`].
     pub(super) fn look(&self) {
         for _ in 0..LAST_LOOKS {
             if self.socket.drain(true) {
@@ -122,17 +123,18 @@ impl Round {
         }
     }
 
-    /// Whether this host could not read the answers.
+    /// Returns `true` if responses can no longer be read from the socket.
     pub(super) fn is_broken(&self) -> bool {
         self.socket.is_broken()
     }
 
-    /// Whether this host may have dropped answers.
+    /// Returns `true` if the kernel dropped packets during this round, so responses may have been
+    /// lost.
     pub(super) fn overflowed(&self) -> bool {
         self.socket.dropped() != self.dropped_before
     }
 
-    /// The facts so far, the mean round trip, and the last error message.
+    /// Returns the statistics so far, the mean round-trip time and the last ICMP error.
     pub(super) fn summary(&self) -> Summary {
         let tally = lock(&self.heard.tally);
         let trips = tally.answers.iter().filter_map(|answer| match answer {
@@ -155,8 +157,8 @@ pub(super) struct Summary {
     pub(super) fault: Option<(Fault, Option<IpAddr>)>,
 }
 
-/// Calculates facts from round trips, which are in the order of their requests. Most checks have
-/// only one.
+/// Computes ping statistics from round-trip times given in request order. Most checks have only one
+/// sample.
 fn facts(sent: usize, trips: impl Iterator<Item = Duration> + Clone) -> IcmpFacts {
     let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
     let steps = trips.clone().zip(trips.clone().skip(1)).map(|(one, next)| one.abs_diff(next));

@@ -1,9 +1,9 @@
-//! The sockets that all pings of this process share.
+//! Ping sockets shared by all ICMP checks in the process.
 //!
-//! A socket for each check would cost a descriptor, six system calls and a wake-up. Here one socket
-//! serves all checks of its [`Flavour`]. One task reads it, assigns each message to its request,
-//! and wakes a check only when it has all its answers. Round trips end when the kernel receives the
-//! answer, not when the task reads it.
+//! Opening a socket per check would cost a file descriptor, six system calls and a wake-up.
+//! Instead, one socket serves all checks with the same [`SocketConfig`]. A single task reads each
+//! socket, matches messages to requests, and wakes a check only once all its responses have
+//! arrived. Round-trip times end when the kernel receives the reply, not when the task reads it.
 
 use super::fault::Fault;
 use super::packet::{self, Message, Quoted, REQUEST_BYTES, Token, Version};
@@ -24,10 +24,10 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::task::JoinHandle;
 
-/// The shortest round trip, because 0 would mean that none was measured.
+/// Lower bound for a round-trip time, because zero means "not measured".
 const LEAST_ROUND_TRIP: Duration = Duration::from_micros(1);
 
-/// All sockets. Each is opened when a check first needs it.
+/// A pool of ping sockets, each opened on first use.
 #[derive(Debug, Default)]
 pub(in crate::probe) struct Sockets(Mutex<BTreeMap<Flavour, Entry>>);
 
@@ -44,8 +44,8 @@ impl Drop for Entry {
 }
 
 impl Sockets {
-    /// The socket of `flavour`. A failure is not remembered, because the host's settings may
-    /// change.
+    /// Returns the socket for `config`, opening it if necessary. Errors aren't cached, because the
+    /// host's settings may change.
     pub(super) fn get(&self, flavour: Flavour) -> io::Result<Arc<PingSocket>> {
         let mut entries = lock(&self.0);
         if let Some(entry) = entries.get(&flavour)
@@ -54,10 +54,12 @@ impl Sockets {
         {
             return Ok(Arc::clone(&entry.socket));
         }
+
         if entries.len() >= PING_SOCKETS {
-            // Sockets that only this table and their readers hold are not in use.
+            // Close idle sockets, which are referenced only by the pool and their reader task.
             entries.retain(|_, entry| Arc::strong_count(&entry.socket) > 2);
         }
+
         let socket = Arc::new(PingSocket::open(flavour)?);
         let reader = tokio::spawn(read(Arc::clone(&socket)));
         entries.insert(flavour, Entry { socket: Arc::clone(&socket), reader });
@@ -65,7 +67,7 @@ impl Sockets {
     }
 }
 
-/// A socket, and the requests that wait for answers on it.
+/// A shared ICMP socket and its in-flight requests.
 #[derive(Debug)]
 pub(super) struct PingSocket {
     socket: AsyncFd<Socket>,
@@ -77,7 +79,7 @@ pub(super) struct PingSocket {
     flights: Mutex<BTreeMap<u64, Flight>>,
     inbox: Mutex<Receiving>,
     dropped: AtomicU32,
-    /// Whether reading has ended with an error.
+    /// Whether a read has failed with a fatal error.
     broken: AtomicBool,
 }
 
@@ -87,7 +89,7 @@ struct Receiving {
     clocks: Clocks,
 }
 
-/// A request without an answer.
+/// An echo request that is awaiting a response.
 #[derive(Debug)]
 struct Flight {
     to: IpAddr,
@@ -115,18 +117,19 @@ impl PingSocket {
         })
     }
 
-    /// Number of messages that this host has dropped since the socket was opened.
+    /// Returns the number of messages that the kernel has dropped since the socket was opened.
     pub(super) fn dropped(&self) -> u32 {
         self.dropped.load(Relaxed)
     }
 
-    /// Whether this host cannot read the socket.
+    /// Returns `true` if the socket can no longer be read.
     pub(super) fn is_broken(&self) -> bool {
         self.broken.load(Relaxed)
     }
 
-    /// Sends request number `index` of a check, and returns its serial number. `heard` gets the
-    /// answer, until [`Self::forget`] is called.
+    /// Sends a check's request number `index` and returns its serial number.
+    ///
+    /// The response is delivered to `collector`, unless [`Self::cancel`] is called first.
     pub(super) fn send(
         &self,
         to: IpAddr,
@@ -138,6 +141,7 @@ impl PingSocket {
         let token = Token { nonce: self.nonce, serial: self.next.fetch_add(1, Relaxed) };
         let mut buffer = [0; REQUEST_BYTES];
         let packet = packet::request(self.version, self.id, token, payload, &mut buffer);
+
         let mut attempts = PING_SEND_ATTEMPTS;
         loop {
             attempts -= 1;
@@ -145,8 +149,8 @@ impl PingSocket {
             lock(&self.flights).insert(token.serial, flight);
             match self.socket.get_ref().send_to(packet, &address) {
                 Ok(_) => return Ok(token.serial),
-                // A ping socket fails one call for each error message, also for those to other
-                // requests.
+                // Retry, because every ICMP error makes one call on a ping socket fail, even if the
+                // error belongs to another request.
                 Err(_) if !self.raw && attempts > 0 => {}
                 Err(error) => {
                     self.forget(&[token.serial]);
@@ -156,7 +160,7 @@ impl PingSocket {
         }
     }
 
-    /// Removes requests for which nobody waits any more.
+    /// Stops tracking the given requests.
     pub(super) fn forget(&self, serials: &[u64]) {
         let mut flights = lock(&self.flights);
         for serial in serials {
@@ -164,12 +168,15 @@ impl PingSocket {
         }
     }
 
-    /// Reads the waiting messages. Returns `false` if there may be more. A check also calls this
-    /// before it gives up, because messages that the kernel has received were in time.
+    /// Reads queued messages, returning `false` if more may remain.
+    ///
+    /// Checks also call this just before timing out, because a message that the kernel has already
+    /// received arrived in time.
     pub(super) fn drain(&self, errors: bool) -> bool {
         let mut inbox = lock(&self.inbox);
         let clocks = inbox.clocks.read();
         let inbox = &mut inbox.inbox;
+
         for from_errors in [errors && !self.raw, false] {
             let mut left = PING_DRAIN;
             loop {
@@ -195,6 +202,7 @@ impl PingSocket {
         if let Some(dropped) = datagram.dropped {
             self.dropped.store(dropped, Relaxed);
         }
+
         if let Some((kind, code, by)) = datagram.error {
             let fault = Fault::new(self.version, kind, code);
             let quoted = packet::quoted(self.version, datagram.bytes, datagram.address);
@@ -203,6 +211,7 @@ impl PingSocket {
             }
             return;
         }
+
         let bytes = match (self.raw, self.version) {
             (true, Version::V4) => packet::without_header(datagram.bytes),
             _ => Some(datagram.bytes),
@@ -218,8 +227,8 @@ impl PingSocket {
         }
     }
 
-    /// Assigns a reply to its request. It must come from the address of the request (RFC 1122,
-    /// 3.2.2.6). A second reply finds no request.
+    /// Matches an echo reply to its request, ignoring duplicates. The reply must come from the
+    /// request's destination (RFC 1122, section 3.2.2.6).
     fn reply(&self, token: Token, from: Option<IpAddr>, at: Option<Instant>) {
         let landed = {
             let mut flights = lock(&self.flights);
@@ -229,8 +238,9 @@ impl PingSocket {
             }
             flights.remove(&token.serial)
         };
+
         if let Some(flight) = landed {
-            // A time stamp before the request was sent is wrong and ignored.
+            // Ignore a timestamp from before the request was sent, since it must be wrong.
             let at = at.filter(|at| *at > flight.sent);
             if at.is_some_and(|at| flight.heard.is_over(at)) {
                 return;
@@ -257,8 +267,9 @@ impl PingSocket {
     }
 }
 
-/// Whether reading can continue after `errno`. Each ICMP error also fails one call, and its message
-/// is in the error queue.
+/// Returns `true` if reading can continue after `errno`.
+///
+/// Each ICMP error makes one call fail, in addition to being placed in the error queue.
 fn is_passing(errno: Errno) -> bool {
     matches!(
         errno,
@@ -273,19 +284,19 @@ fn is_passing(errno: Errno) -> bool {
             | Errno::EMSGSIZE
             | Errno::EPROTO
             | Errno::EACCES
-            // A router reports a better route (ICMP redirect).
+            // Caused by an ICMP redirect, in which a router suggests a better route.
             | Errno::EREMOTEIO
     )
 }
 
-/// Waits only for incoming data. Events about room for sending would wake the task for each
-/// request.
+/// Registers the socket with the runtime for read and error events. Write events are excluded
+/// because they would wake the task after every request.
 #[expect(deprecated, reason = "a Socket keeps its one descriptor, as the unsafe successor asks")]
 fn watched(socket: Socket) -> io::Result<AsyncFd<Socket>> {
     AsyncFd::with_interest(socket, Interest::READABLE | Interest::ERROR)
 }
 
-/// The newest request that an error message without a token may belong to.
+/// Returns the serial number of the latest request that matches an ICMP error without a token.
 fn latest(flights: &BTreeMap<u64, Flight>, quoted: &Quoted) -> Option<u64> {
     let (oldest, youngest) = (*flights.first_key_value()?.0, *flights.last_key_value()?.0);
     let turn = u64::from(u16::MAX) + 1;
@@ -295,9 +306,9 @@ fn latest(flights: &BTreeMap<u64, Flight>, quoted: &Quoted) -> Option<u64> {
         .find(|serial| flights.get(serial).is_some_and(|f| Some(f.to) == quoted.destination))
 }
 
-/// Reads a socket until it fails. The next check then opens another.
+/// Reads from a socket until it fails, after which the next check opens a new socket.
 async fn read(socket: Arc<PingSocket>) {
-    // This only fails when the runtime ends.
+    // `ready` fails only when the runtime is shutting down.
     while let Ok(mut ready) = socket.socket.ready(Interest::READABLE | Interest::ERROR).await {
         if socket.drain(ready.ready().is_error()) {
             if socket.is_broken() {
@@ -310,7 +321,7 @@ async fn read(socket: Arc<PingSocket>) {
     }
 }
 
-/// Locks `mutex`. No code panics while it holds one of these locks.
+/// Locks `mutex`, ignoring poisoning because nothing panics while holding these locks.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -331,6 +342,7 @@ mod tests {
         let find = |sequence, to| {
             latest(&flights, &Quoted { id: 0, sequence, token: None, destination: Some(to) })
         };
+
         assert_eq!(find(7, b), Some(turn + 7));
         assert_eq!(find(7, a), Some(7));
         assert_eq!(find(9, a), Some(turn + 9));

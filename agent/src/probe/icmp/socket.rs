@@ -1,16 +1,16 @@
-//! Opens sockets for pings, and reads datagrams with their time stamps.
+//! Opens ICMP sockets and receives timestamped datagrams.
 //!
-//! Ping sockets (`SOCK_DGRAM`) need no capability if the group of the process is in
-//! `net.ipv4.ping_group_range`, which also applies to IPv6. Raw sockets need CAP_NET_RAW. They
-//! differ:
+//! Ping sockets (`SOCK_DGRAM`) need no capability if the process's group is in
+//! `net.ipv4.ping_group_range`, which also applies to IPv6. Raw sockets need `CAP_NET_RAW`. The two
+//! types behave differently:
 //!
-//! | | ping socket | raw socket |
+//! | | Ping socket | Raw socket |
 //! |---|---|---|
-//! | identifier of requests | from the kernel | from the agent |
-//! | received replies | only its own | all, so a filter is needed |
-//! | IPv4 header before the message | no | yes |
-//! | error messages | in the error queue | among the replies |
-//! | an error also fails the next call | yes | no |
+//! | Request identifier chosen by | the kernel | the agent |
+//! | Replies received | only its own | all, so a filter is needed |
+//! | Includes the IPv4 header | no | yes |
+//! | ICMP errors are delivered | in the error queue | with the replies |
+//! | An ICMP error fails the next call | yes | no |
 
 use super::packet::{HEADER_BYTES, REQUEST_BYTES, Version};
 use crate::probe::limits::PING_BUFFER_BYTES;
@@ -27,17 +27,18 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::os::fd::{AsRawFd, RawFd};
 use std::time::Duration;
 
-/// The options of a shared socket.
+/// Options for a ping socket. Checks with equal options share a socket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Flavour {
     pub(super) version: Version,
-    /// Time to live or hop limit. `None` uses that of the host.
+    /// TTL or hop limit, or `None` for the system default.
     pub(super) ttl: Option<u8>,
     pub(super) dont_fragment: bool,
 }
 
-/// Opens a socket of `flavour`: a ping socket if the host allows it, or else a raw one (`true`).
-/// `id` is the identifier for the requests of a raw one.
+/// Opens a ping socket, falling back to a raw socket. Returns the socket and whether it is raw.
+///
+/// `id` is the ICMP identifier to use with a raw socket.
 pub(super) fn open(flavour: Flavour, id: u16) -> io::Result<(Socket, bool)> {
     let (domain, protocol) = match flavour.version {
         Version::V4 => (Domain::IPV4, Protocol::ICMPV4),
@@ -45,12 +46,14 @@ pub(super) fn open(flavour: Flavour, id: u16) -> io::Result<(Socket, bool)> {
     };
     let (socket, raw) = match Socket::new(domain, Type::DGRAM, Some(protocol)) {
         Ok(socket) => (socket, false),
-        // The first error helps more, because packages do not grant CAP_NET_RAW.
+        // If both fail, report the ping socket's error, because our packages don't grant
+        // `CAP_NET_RAW`.
         Err(refused) => match Socket::new(domain, Type::RAW, Some(protocol)) {
             Ok(socket) => (socket, true),
             Err(_) => return Err(refused),
         },
     };
+
     socket.set_nonblocking(true)?;
     set_up(&socket, flavour)?;
     if raw {
@@ -67,17 +70,18 @@ pub(super) fn open(flavour: Flavour, id: u16) -> io::Result<(Socket, bool)> {
 fn set_up(socket: &Socket, flavour: Flavour) -> io::Result<()> {
     setsockopt(socket, sockopt::ReceiveTimestampns, &true)?;
     setsockopt(socket, sockopt::RxqOvfl, &1)?;
-    // Only with a capability may the buffer exceed the host's limit.
+    // Exceeding the system's buffer limit needs a capability, so fall back to the capped option.
     if setsockopt(socket, sockopt::RcvBufForce, &PING_BUFFER_BYTES).is_err() {
         socket.set_recv_buffer_size(PING_BUFFER_BYTES)?;
     }
+
     match flavour.version {
         Version::V4 => {
             if let Some(ttl) = flavour.ttl {
                 socket.set_ttl_v4(ttl.into())?;
             }
-            // PROBE forbids fragmentation by routers, and ignores the path MTU that the kernel
-            // remembers.
+            // `PROBE` prevents routers from fragmenting packets, and ignores the kernel's cached
+            // path MTU.
             let discovery = if flavour.dont_fragment {
                 Ipv4PathMtuDiscovery::PROBE
             } else {
@@ -89,7 +93,7 @@ fn set_up(socket: &Socket, flavour: Flavour) -> io::Result<()> {
             if let Some(ttl) = flavour.ttl {
                 socket.set_unicast_hops_v6(ttl.into())?;
             }
-            // Routers never fragment IPv6, so this only forbids it to this host.
+            // Routers never fragment IPv6 packets, so this only disables local fragmentation.
             if flavour.dont_fragment {
                 let probe = Ipv6PathMtuDiscovery::PROBE;
                 rustix::net::sockopt::set_ipv6_mtu_discover(socket, probe)?;
@@ -100,10 +104,12 @@ fn set_up(socket: &Socket, flavour: Flavour) -> io::Result<()> {
     Ok(())
 }
 
-/// Only accepts replies with this identifier, and error messages. Without the filter, a raw socket
-/// gets all ICMP messages of the host, and the pings of other programs would cost the agent time.
+/// Builds a BPF filter that accepts only ICMP errors and echo replies with identifier `id`.
+///
+/// An unfiltered raw socket receives all of the host's ICMP traffic, so the agent would waste time
+/// on other processes' pings.
 fn filter(version: Version, id: u16) -> Vec<SockFilter> {
-    // Classic BPF, see linux/bpf_common.h. The packet begins at the IPv4 or the ICMPv6 header.
+    // Classic BPF opcodes (see `linux/bpf_common.h`). Offsets start at the IPv4 or ICMPv6 header.
     const LOAD_HEADER_LENGTH: u16 = 0xb1;
     const EQUAL: u16 = 0x15;
     const RETURN: u16 = 0x06;
@@ -112,6 +118,7 @@ fn filter(version: Version, id: u16) -> Vec<SockFilter> {
         Version::V6 => (0x30, 0x28, &[1, 2, 3, 4]),
     };
     let op = |code, k: u32| SockFilter::new(code, 0, 0, k);
+
     let mut program = Vec::new();
     if version == Version::V4 {
         program.push(op(LOAD_HEADER_LENGTH, 0));
@@ -119,10 +126,11 @@ fn filter(version: Version, id: u16) -> Vec<SockFilter> {
     program.push(op(load_byte, 0));
     let count = u8::try_from(errors.len()).unwrap_or(u8::MAX);
     for (place, kind) in (0..count).zip(errors) {
-        // Jumps over the other types and the three steps for replies, to the step that accepts the
-        // packet.
+        // On a match, jump to the accept instruction, skipping the remaining error types and the
+        // three instructions that match replies.
         program.push(SockFilter::new(EQUAL, count - place + 2, 0, (*kind).into()));
     }
+
     program.push(SockFilter::new(EQUAL, 0, 3, version.echo().1.into()));
     program.push(op(load_half, 4));
     program.push(SockFilter::new(EQUAL, 0, 1, id.into()));
@@ -131,7 +139,7 @@ fn filter(version: Version, id: u16) -> Vec<SockFilter> {
     program
 }
 
-/// The buffer for one datagram and its control messages.
+/// Buffers for receiving one datagram and its control messages.
 #[derive(Debug)]
 pub(crate) struct Inbox {
     bytes: Vec<u8>,
@@ -141,31 +149,32 @@ pub(crate) struct Inbox {
 #[derive(Debug)]
 pub(crate) struct Datagram<'a> {
     pub(super) bytes: &'a [u8],
-    /// The sender. For a message of the error queue, the destination.
+    /// The sender's address, or the original destination for a message from the error queue.
     pub(super) address: Option<IpAddr>,
-    /// When the kernel received it, by the wall clock since the Unix epoch.
+    /// The kernel's receive timestamp, as wall-clock time since the Unix epoch.
     pub(super) stamp: Option<Duration>,
     /// Number of datagrams that the socket has dropped so far.
     pub(super) dropped: Option<u32>,
-    /// From the error queue: type, code and sender.
+    /// The ICMP type, code and sender, for a message from the error queue.
     pub(crate) error: Option<(u8, u8, Option<IpAddr>)>,
 }
 
 impl Inbox {
     pub(crate) fn new() -> Self {
-        // Room for an IPv4 header with options, and some more.
+        // Allow for an IPv4 header with options, plus some slack.
         let bytes = vec![0; REQUEST_BYTES + HEADER_BYTES + 60 + 512];
         let beside = cmsg_space!(TimeSpec, u32, [libc::sock_extended_err; 2], libc::sockaddr_in6);
         Self { bytes, beside }
     }
 
-    /// Reads the next datagram, or with `errors` the next error.
+    /// Receives the next datagram, or the next error if `from_error_queue` is set.
     pub(crate) fn receive(&mut self, socket: &Socket, errors: bool) -> Result<Datagram<'_>, Errno> {
         let fd: RawFd = socket.as_raw_fd();
         let mut flags = MsgFlags::MSG_DONTWAIT;
         flags.set(MsgFlags::MSG_ERRQUEUE, errors);
         let mut room = [IoSliceMut::new(&mut self.bytes)];
         let got = recvmsg::<SockaddrStorage>(fd, &mut room, Some(&mut self.beside), flags)?;
+
         let (mut stamp, mut dropped, mut error) = (None, None, None);
         for message in got.cmsgs().into_iter().flatten() {
             match message {
@@ -182,13 +191,14 @@ impl Inbox {
                 _ => {}
             }
         }
+
         let address = got.address.as_ref().and_then(ip);
         let length = got.bytes;
         Ok(Datagram { bytes: &self.bytes[..length], address, stamp, dropped, error })
     }
 }
 
-/// Whether an error came in an ICMP message, and not from this host.
+/// Returns `true` if the error came from an ICMP message rather than from the local host.
 fn on_the_way(said: &libc::sock_extended_err) -> bool {
     matches!(said.ee_origin, libc::SO_EE_ORIGIN_ICMP | libc::SO_EE_ORIGIN_ICMP6)
 }

@@ -1,15 +1,16 @@
-//! Time stamps of the kernel, for a socket that stays open.
+//! Converts kernel timestamps to monotonic time for a long-lived socket.
 //!
-//! They come from the wall clock. Both clocks are read once for each batch of messages, so each
-//! time stamp is converted right after its message arrived. If the wall clock was set since the
-//! last batch, all time stamps of this one are ignored. (The socket of a single check compares with
-//! the time at which it was opened. Both use [`Reading`].)
+//! Kernel timestamps use the wall clock. The wall and monotonic clocks are sampled once per batch
+//! of messages, so each timestamp is converted soon after its message arrives. If the wall clock
+//! has been stepped since the previous batch, the current batch's timestamps are ignored.
+//!
+//! Per-check sockets also use [`Reading`], but compare against the time the socket was opened.
 
 use crate::clock;
 use crate::probe::arrival::Reading;
 use std::time::{Duration, Instant};
 
-/// Both clocks at the last batch.
+/// Converts kernel timestamps using the clock readings taken for the latest batch.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Clocks {
     reading: Reading,
@@ -25,7 +26,7 @@ impl Clocks {
         Self { reading: Reading::new(both), believed: true }
     }
 
-    /// Reads both clocks for the next batch.
+    /// Samples the monotonic and wall clocks for the next batch.
     pub(super) fn read(&mut self) -> Self {
         *self = self.then(clock::both());
         *self
@@ -36,10 +37,13 @@ impl Clocks {
         Self { reading, believed: !reading.was_set_since(&self.reading) }
     }
 
-    /// When a message of this batch arrived, if its time stamp is usable. The message may have
-    /// arrived after the clocks were read.
+    /// Converts a kernel timestamp from this batch to an `Instant`, or returns `None` if it is
+    /// unreliable. The timestamp may be later than the clock sample.
     pub(super) fn place(&self, stamp: Option<Duration>) -> Option<Instant> {
-        self.reading.carry_over(stamp.filter(|_| self.believed)?)
+        if !self.believed {
+            return None;
+        }
+        self.reading.carry_over(stamp?)
     }
 }
 

@@ -1,25 +1,27 @@
-//! The client's side of a login.
+//! The client side of MySQL authentication.
 
 use super::proof::{self, CACHING, ED25519, NATIVE, SHA256};
 use super::{CLIENT_SSL, Greeting, OK, packet, until_zero};
 use hyperverge_protocol::monitor::{LoginOptions, Security};
 
-/// Long password, with a database, protocol 4.1, secure connection, plugins.
+/// Client capability flags: `LONG_PASSWORD`, `CONNECT_WITH_DB`, `PROTOCOL_41`, `SECURE_CONNECTION`
+/// and `PLUGIN_AUTH`.
 const CAPABILITIES: u32 = 0x0001 | 0x0008 | 0x0200 | 0x8000 | 0x0008_0000;
-/// There is no such account, so the server refuses it.
+/// Username for logins without credentials. The account doesn't exist, so the server rejects it.
 const NOBODY: &str = "hyperverge-agent";
 const SWITCH: u8 = 0xfe;
 const MORE: u8 = 1;
-/// After [`MORE`] of [`CACHING`]: the password is right, or the server needs the password itself.
+/// Status sent by `caching_sha2_password` after [`AUTH_MORE_DATA`] if the password is correct.
 const IS_RIGHT: u8 = 3;
+/// Status sent by `caching_sha2_password` if the server needs the full password.
 const NEEDS_PASSWORD: u8 = 4;
-/// How each plugin asks for the server's public key.
+/// The byte that requests the server's public key, which differs between plugins.
 const CACHING_KEY: u8 = 2;
 const SHA256_KEY: u8 = 1;
-/// Packets of the server that a login may take.
+/// Maximum number of server packets in one login.
 const ROUNDS: u8 = 8;
 
-/// A login that has begun.
+/// The state of a login in progress.
 pub struct Login<'a> {
     user: &'a str,
     password: &'a [u8],
@@ -36,34 +38,36 @@ impl std::fmt::Debug for Login<'_> {
     }
 }
 
-/// What follows a packet of the server.
+/// The client's next action after receiving a server packet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
     Send(Vec<u8>),
-    /// Another packet follows.
+    /// Wait for another packet from the server.
     Wait,
     LoggedIn,
-    /// The packet is an error, or no part of a login.
+    /// The server sent an error or an unexpected packet.
     Failed,
-    /// The server wants this plugin.
+    /// The server requested an unsupported authentication plugin.
     Unsupported(String),
 }
 
-/// The request for TLS. MySQL 8 takes the client's capabilities from it, so the login has the same.
+/// Encodes an `SSLRequest` packet. Its capabilities must match the login's, because MySQL 8 reads
+/// them from this packet.
 pub fn tls_request() -> Vec<u8> {
     packet(1, &beginning(true))
 }
 
-/// Capabilities, packets of at most 16 MiB, utf8mb4, and padding.
+/// Encodes the fixed part of a handshake response: capabilities, maximum packet size (16 MiB),
+/// character set (`utf8mb4`) and padding.
 fn beginning(is_secured: bool) -> Vec<u8> {
     let capabilities = if is_secured { CAPABILITIES | CLIENT_SSL } else { CAPABILITIES };
     [&capabilities.to_le_bytes()[..], &[0, 0, 0, 1, 45], &[0; 23]].concat()
 }
 
 impl<'a> Login<'a> {
-    /// The login of a monitor.
+    /// Creates a login with a monitor's credentials.
     pub fn of(user: &'a str, options: &'a LoginOptions, greeting: Greeting) -> Self {
-        // The server switches to the user's plugin if it is another one.
+        // If the account uses a different plugin, the server will request a switch.
         let plugin = if greeting.plugin == CACHING { CACHING } else { NATIVE };
         Self {
             user,
@@ -75,13 +79,13 @@ impl<'a> Login<'a> {
         }
     }
 
-    /// A login without credentials, which only ends the connection properly.
+    /// Creates a login without credentials, used only to close the connection cleanly.
     pub fn of_nobody(is_secured: bool) -> Self {
         let (plugin, challenge) = (NATIVE.to_owned(), Vec::new());
         Self { user: NOBODY, password: b"", database: "", is_secured, plugin, challenge, rounds: 0 }
     }
 
-    /// The first packet.
+    /// Encodes the handshake response that starts the login.
     pub fn begin(&self) -> Vec<u8> {
         let proof = self.proof().unwrap_or_default();
         let length = [u8::try_from(proof.len()).unwrap_or(0)];
@@ -93,7 +97,7 @@ impl<'a> Login<'a> {
         )
     }
 
-    /// Takes the content of the server's next packet.
+    /// Handles the payload of a server packet and returns the next action.
     pub fn take(&mut self, content: &[u8]) -> Step {
         self.rounds = self.rounds.saturating_add(1);
         let reply = match (self.plugin.as_str(), content) {
@@ -102,7 +106,8 @@ impl<'a> Login<'a> {
             (_, [SWITCH]) => return Step::Unsupported("mysql_old_password".to_owned()),
             (_, [SWITCH, rest @ ..]) => {
                 let (plugin, challenge) = until_zero(rest);
-                (self.plugin, self.challenge) = (plugin, challenge.to_vec());
+                self.plugin = plugin;
+                self.challenge = challenge.to_vec();
                 return self.proof().map_or(Step::Unsupported(self.plugin.clone()), Step::Send);
             }
             (CACHING, [MORE, IS_RIGHT]) => return Step::Wait,
@@ -115,7 +120,7 @@ impl<'a> Login<'a> {
         reply.map_or(Step::Failed, Step::Send)
     }
 
-    /// The first answer of the present plugin. `None` if it is not supported.
+    /// Returns the current plugin's initial response, or `None` if the plugin is unsupported.
     fn proof(&self) -> Option<Vec<u8>> {
         match self.plugin.as_str() {
             ED25519 => Some(proof::signed(self.password, &self.challenge)),
@@ -127,7 +132,8 @@ impl<'a> Login<'a> {
         }
     }
 
-    /// The password itself goes only over TLS. Otherwise the client asks for a key to encrypt it.
+    /// Returns the password if TLS protects it. Otherwise requests the server's public key so that
+    /// the password can be encrypted.
     fn password_or(&self, ask_for_key: u8) -> Vec<u8> {
         match self.is_secured || self.password.is_empty() {
             true => [self.password, &[0]].concat(),
@@ -135,7 +141,7 @@ impl<'a> Login<'a> {
         }
     }
 
-    /// Without the zero that follows it.
+    /// Returns the 20-byte challenge without its trailing NUL.
     fn short_challenge(&self) -> &[u8] {
         self.challenge.get(..20).unwrap_or(&self.challenge)
     }

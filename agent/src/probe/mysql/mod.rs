@@ -1,22 +1,24 @@
-//! The protocol of MySQL and MariaDB, without I/O (MySQL Internals, "Connection Phase").
+//! A sans-I/O implementation of the MySQL and MariaDB handshake (MySQL Internals, "Connection
+//! Phase").
 //!
-//! `kind: mysql` logs in with it. Other kinds use it to start TLS, and to end their connection.
+//! The MySQL probe uses this module to log in. Other probes use it to start TLS and to disconnect
+//! cleanly.
 
 mod login;
 mod proof;
 
 pub use login::{Login, Step, tls_request};
 
-/// Three bytes of length, and one for the number.
+/// Size of a packet header: a three-byte length and a one-byte sequence ID.
 pub const HEAD_BYTES: usize = 4;
 pub const OK: u8 = 0;
 pub const ERROR: u8 = 0xff;
-/// `COM_QUIT`.
+/// An encoded `COM_QUIT` packet.
 pub const QUIT: &[u8] = &[1, 0, 0, 0, 1];
 const PROTOCOL_10: u8 = 10;
 const CLIENT_SSL: u32 = 0x0800;
 
-/// One packet of the server.
+/// A packet received from the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Packet<'a> {
     pub number: u8,
@@ -24,26 +26,26 @@ pub struct Packet<'a> {
 }
 
 impl<'a> Packet<'a> {
-    /// The first packet in `heard`, if it is complete.
+    /// Parses the first packet in `buffer`, returning `None` if it is incomplete.
     pub fn read(heard: &'a [u8]) -> Option<Self> {
         let content = heard.get(HEAD_BYTES..HEAD_BYTES + Self::length(heard)?)?;
         Some(Self { number: heard[3], content })
     }
 
-    /// The length that the first packet in `heard` announces.
+    /// Returns the payload length declared by the first packet header in `buffer`.
     pub fn length(heard: &[u8]) -> Option<usize> {
         let [low, middle, high, _] = *heard.first_chunk()?;
         usize::try_from(u32::from_le_bytes([low, middle, high, 0])).ok()
     }
 }
 
-/// A packet to send.
+/// Encodes a packet by prefixing `payload` with a header.
 pub fn packet(number: u8, content: &[u8]) -> Vec<u8> {
     let length = u32::try_from(content.len()).unwrap_or_default().to_le_bytes();
     [&length[..3], &[number], content].concat()
 }
 
-/// The server's first packet.
+/// The initial handshake packet sent by the server.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Greeting {
     pub version: String,
@@ -53,11 +55,12 @@ pub struct Greeting {
 }
 
 impl Greeting {
-    /// Reads version 10 of the protocol.
+    /// Parses a protocol version 10 handshake.
     pub fn read(content: &[u8]) -> Option<Self> {
         let (version, rest) = until_zero(content.strip_prefix(&[PROTOCOL_10])?);
-        // Thread, first part of the challenge, a zero, capabilities, character set, state,
-        // capabilities, length of the challenge, padding, second part of the challenge, and plugin.
+        // The remaining fields are: thread ID, challenge (part 1), NUL, capabilities (low),
+        // character set, status, capabilities (high), challenge length, padding, challenge (part 2)
+        // and plugin name.
         let challenge = [rest.get(4..12)?, rest.get(31..43).unwrap_or_default()].concat();
         let capabilities = u16::from_le_bytes(*rest.get(13..)?.first_chunk()?);
         Some(Self {
@@ -70,7 +73,7 @@ impl Greeting {
     }
 }
 
-/// The text before the first zero, and the bytes after it.
+/// Splits `bytes` into a NUL-terminated string and the remaining bytes.
 fn until_zero(bytes: &[u8]) -> (String, &[u8]) {
     let mut parts = bytes.splitn(2, |byte| *byte == 0);
     let text = String::from_utf8_lossy(parts.next().unwrap_or_default()).into_owned();

@@ -1,4 +1,4 @@
-//! How each plugin proves a password.
+//! Computes the authentication response for each supported MySQL plugin.
 
 use ed25519_dalek::VerifyingKey;
 use ed25519_dalek::hazmat::{ExpandedSecretKey, raw_sign};
@@ -9,7 +9,7 @@ use sha2::{Digest, Sha512};
 pub(super) const NATIVE: &str = "mysql_native_password";
 pub(super) const CACHING: &str = "caching_sha2_password";
 pub(super) const SHA256: &str = "sha256_password";
-/// MariaDB's.
+/// MariaDB's Ed25519 authentication plugin.
 pub(super) const ED25519: &str = "client_ed25519";
 
 pub(super) fn native(password: &[u8], challenge: &[u8]) -> Vec<u8> {
@@ -24,13 +24,14 @@ pub(super) fn caching(password: &[u8], challenge: &[u8]) -> Vec<u8> {
     xor(&once, &sha256(&[&sha256(&[&once]), challenge]))
 }
 
-/// The password takes the place of the seed of an Ed25519 key.
+/// Signs the challenge using the password as the seed of an Ed25519 key.
 pub(super) fn signed(password: &[u8], challenge: &[u8]) -> Vec<u8> {
     let key = ExpandedSecretKey::from_bytes(&Sha512::digest(password).into());
     raw_sign::<Sha512>(&key, challenge, &VerifyingKey::from(&key)).to_bytes().to_vec()
 }
 
-/// The password for the server with this public `key` in PEM. `None` if that is no usable key.
+/// Encrypts the password with the server's PEM-encoded public `key`. Returns `None` if the key is
+/// invalid.
 pub(super) fn encrypted(password: &[u8], challenge: &[u8], key: &[u8]) -> Option<Vec<u8>> {
     let key = std::str::from_utf8(key).ok()?.trim_end_matches('\0');
     let key = rsa::PublicKey::from_public_key_pem(key).ok()?;

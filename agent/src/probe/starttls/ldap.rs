@@ -1,19 +1,19 @@
-//! LDAP: the extended operation StartTLS (RFC 4511, section 4.14), encoded in BER.
+//! LDAP's BER-encoded StartTLS extended operation (RFC 4511, section 4.14).
 
 use super::{at_least, exactly, refused};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 
-/// `LDAPMessage { messageID 1, extendedReq [APPLICATION 23] { requestName [0] } }`
-/// with the name 1.3.6.1.4.1.1466.20037.
+/// The encoded StartTLS request: `LDAPMessage { messageID 1, extendedReq [APPLICATION 23] {
+/// requestName [0] } }`, with OID 1.3.6.1.4.1.1466.20037.
 const REQUEST: &[u8] = b"\x30\x1d\x02\x01\x01\x77\x18\x80\x161.3.6.1.4.1.1466.20037";
 const SEQUENCE: u8 = 0x30;
 const MESSAGE_ID: &[u8] = &[0x02, 0x01, 0x01];
-/// `extendedResp [APPLICATION 24]`.
+/// The BER tag for `extendedResp [APPLICATION 24]`.
 const EXTENDED_RESPONSE: u8 = 0x78;
 const RESULT_CODE: &[u8] = &[0x0a, 0x01];
-/// Bytes of a tag and of the longest accepted length.
+/// Maximum accepted size of a BER tag and length.
 const HEAD_BYTES: usize = 6;
 
 pub(super) async fn negotiate(
@@ -29,6 +29,7 @@ pub(super) async fn negotiate(
             Length::Wrong => return Err(stranger(talk)),
         }
     };
+
     let whole = head + length;
     at_least(whole, talk, deadline).await?;
     match result_code(&talk.answer()[head..whole]) {
@@ -40,7 +41,7 @@ pub(super) async fn negotiate(
 
 #[derive(Debug, PartialEq, Eq)]
 enum Length {
-    /// The size of tag and length, and of the content.
+    /// The sizes of the element's header (tag and length) and content.
     Known {
         head: usize,
         content: usize,
@@ -50,8 +51,8 @@ enum Length {
     Wrong,
 }
 
-/// The length of the element at the beginning of `bytes`, which must have the type `tag` (X.690,
-/// 8.1.3).
+/// Parses the length of the BER element at the start of `bytes`, which must have type `tag` (X.690,
+/// section 8.1.3).
 fn length(bytes: &[u8], tag: u8) -> Length {
     match bytes {
         [] => Length::Short,
@@ -70,7 +71,7 @@ fn length(bytes: &[u8], tag: u8) -> Length {
     }
 }
 
-/// The result code in the answer's content.
+/// Extracts the result code from the content of a response.
 fn result_code(content: &[u8]) -> Option<u8> {
     let response = content.strip_prefix(MESSAGE_ID)?;
     let Length::Known { head, .. } = length(response, EXTENDED_RESPONSE) else { return None };

@@ -1,7 +1,7 @@
-//! Ends a connection in the way of its protocol.
+//! Closes connections cleanly, as each protocol expects.
 //!
-//! Many servers log clients that just close the connection. MySQL blocks a host after 100
-//! connections that ended before the login.
+//! Many servers log clients that disconnect abruptly, and MySQL blocks a host after 100 connections
+//! that end before login.
 
 use super::mysql;
 use crate::clock;
@@ -13,8 +13,9 @@ use crate::probe::mysql::{Greeting, Packet};
 use hyperverge_protocol::monitor::StartTls;
 use std::io;
 
-/// Ends `protocol` over TLS. The time counts for no phase. A server that refuses the client
-/// certificate reports it here at the latest.
+/// Ends a `protocol` session over TLS. The time taken isn't included in any phase.
+///
+/// This is the last point at which a server can report that it rejected the client certificate.
 pub async fn leave(
     protocol: StartTls,
     talk: &mut Conversation<'_>,
@@ -24,9 +25,9 @@ pub async fn leave(
         match protocol {
             StartTls::Smtp | StartTls::Pop3 | StartTls::Ftp => talk.part(b"QUIT\r\n").await,
             StartTls::Imap => talk.part(b"b LOGOUT\r\n").await,
-            // UnbindRequest (RFC 4511, section 4.3), which has no answer.
+            // Send an `UnbindRequest` (RFC 4511, section 4.3), which has no response.
             StartTls::Ldap => talk.part(&[0x30, 5, 2, 1, 2, 0x42, 0]).await,
-            // PostgreSQL does not log connections that end here.
+            // PostgreSQL doesn't log connections that close right after the handshake.
             StartTls::Postgres => return Ok(()),
             StartTls::Mysql => return mysql::log_in(talk, true).await,
         }
@@ -36,7 +37,7 @@ pub async fn leave(
     talk.parted(parted)
 }
 
-/// The same for a check that only connected to MySQL's port.
+/// Cleanly closes a plain TCP connection to the MySQL port, before the greeting has been read.
 pub async fn leave_mysql(talk: &mut Conversation<'_>, deadline: &Deadline<'_>) {
     let parting = async {
         let greeting = talk.part(&[]).await?;
@@ -45,21 +46,21 @@ pub async fn leave_mysql(talk: &mut Conversation<'_>, deadline: &Deadline<'_>) {
             None => Ok(()),
         }
     };
-    // The server is reachable, so the check has succeeded already.
+    // Ignore errors, because the check succeeded as soon as the connection was established.
     let _parted = in_time(parting, deadline).await;
 }
 
-/// The same after the server's greeting.
+/// Cleanly closes a MySQL connection whose greeting has already been read.
 pub async fn leave_greeted_mysql(
     talk: &mut Conversation<'_>,
     is_secured: bool,
     deadline: &Deadline<'_>,
 ) {
-    // The result of the check is known already.
+    // Ignore errors, because the check's outcome is already known.
     let _parted = in_time(mysql::log_in(talk, is_secured), deadline).await;
 }
 
-/// Sends the last message of a client.
+/// Sends the client's final message before disconnecting.
 pub async fn say_goodbye(
     words: &[u8],
     talk: &mut Conversation<'_>,
@@ -69,7 +70,7 @@ pub async fn say_goodbye(
     talk.parted(parted)
 }
 
-/// Ends after a time limit. A missing answer is not an error.
+/// Runs `closing` with a timeout. Timing out isn't treated as an error.
 async fn in_time(
     parting: impl Future<Output = io::Result<()>>,
     deadline: &Deadline<'_>,

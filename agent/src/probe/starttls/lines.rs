@@ -1,4 +1,4 @@
-//! Protocols with lines of text: a greeting, then requests and answers.
+//! STARTTLS for line-based protocols, in which a greeting is followed by commands and responses.
 
 use super::{exactly, refused};
 use crate::probe::conversation::Conversation;
@@ -6,29 +6,29 @@ use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
 
-/// The dialogue of a protocol that starts TLS.
+/// The commands and responses that negotiate TLS in a line-based protocol.
 pub(super) struct Script {
-    /// The protocol's name in messages.
+    /// The protocol's name, for use in failure messages.
     name: &'static str,
     greeting: Answer,
-    /// Requests, with the expected answers. The last one asks for TLS.
+    /// Commands to send and their expected responses. The last command requests TLS.
     requests: &'static [(&'static str, Answer)],
 }
 
-/// The end of a successful answer.
+/// Describes how to recognise a complete, successful response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Answer {
-    /// The last line begins with this code and a space. Lines before it begin with the code and a
-    /// hyphen, or belong to such a block (RFC 959, section 4.2).
+    /// The final line starts with this code and a space. A multi-line response opens with the code
+    /// and a hyphen (RFC 959, section 4.2).
     Code(&'static str),
-    /// The last line begins with the first text, and if it is successful, with the second. Other
-    /// lines begin differently.
+    /// Holds the tag that marks the final line, and the prefix that this line has on success.
+    /// Untagged lines are skipped.
     Tagged(&'static str, &'static str),
-    /// There is only one line, and it begins with this text.
+    /// The response is a single line with this prefix.
     Line(&'static str),
 }
 
-/// RFC 3207.
+/// SMTP `STARTTLS` (RFC 3207).
 pub(super) static SMTP: Script = Script {
     name: "SMTP",
     greeting: Answer::Code("220"),
@@ -38,21 +38,21 @@ pub(super) static SMTP: Script = Script {
     ],
 };
 
-/// RFC 9051, section 6.2.1.
+/// IMAP `STARTTLS` (RFC 9051, section 6.2.1).
 pub(super) static IMAP: Script = Script {
     name: "IMAP",
     greeting: Answer::Line("* OK"),
     requests: &[("a STARTTLS\r\n", Answer::Tagged("a ", "a OK"))],
 };
 
-/// RFC 2595, section 4.
+/// POP3 `STLS` (RFC 2595, section 4).
 pub(super) static POP3: Script = Script {
     name: "POP3",
     greeting: Answer::Line("+OK"),
     requests: &[("STLS\r\n", Answer::Line("+OK"))],
 };
 
-/// RFC 4217, section 4.
+/// FTP `AUTH TLS` (RFC 4217, section 4).
 pub(super) static FTP: Script = Script {
     name: "FTP",
     greeting: Answer::Code("220"),
@@ -71,7 +71,9 @@ pub(super) async fn negotiate(
             return Err(refused(talk, &how));
         }
     };
-    // Only the last answer must be followed by nothing. Data after an earlier one does no harm.
+
+    // Trailing data is only rejected after the final response. It is harmless after earlier
+    // responses.
     for (request, answer) in script.requests {
         talk.say(request.as_bytes(), deadline).await?;
         whole = match listen(*answer, talk, deadline).await? {
@@ -92,9 +94,9 @@ fn with_article(name: &str) -> String {
 
 #[derive(Debug, PartialEq, Eq)]
 enum Heard {
-    /// The length of the answer.
+    /// A successful response, with its length in bytes.
     Good(usize),
-    /// A refusal, with its code for messages if the protocol has codes.
+    /// An error response, with its status code (if any) formatted for the failure message.
     Bad(String),
 }
 
@@ -114,15 +116,16 @@ async fn listen(
     }
 }
 
-/// Judges the data so far. Returns `None` if the answer may continue.
+/// Parses the data received so far. Returns `None` if the response is incomplete.
 fn judge(wanted: Answer, heard: &[u8]) -> Option<Heard> {
     let mut block: Option<&[u8]> = None;
     let mut at = 0;
     for line in heard.split_inclusive(|byte| *byte == b'\n') {
         if line.last() != Some(&b'\n') {
-            // A server that sends no lines is refused at once.
+            // Reject an overlong line immediately instead of waiting for its terminator.
             return (line.len() > limits::LINE_BYTES).then(|| Heard::Bad(String::new()));
         }
+
         at += line.len();
         let good = || Some(Heard::Good(at));
         match wanted {
@@ -148,7 +151,7 @@ fn judge(wanted: Answer, heard: &[u8]) -> Option<Heard> {
     None
 }
 
-/// Whether `line` ends the block that began with the code `begun`.
+/// Returns `true` if `line` ends the multi-line response that opened with `code`.
 fn ends(begun: &[u8], line: &[u8]) -> bool {
     line.starts_with(begun) && line.get(3) != Some(&b'-')
 }

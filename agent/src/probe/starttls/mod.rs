@@ -1,11 +1,11 @@
-//! Starts TLS in protocols that begin unencrypted.
+//! STARTTLS negotiation for protocols that start in plaintext.
 //!
-//! Each dialogue ends with the server's agreement. No data may follow it before the handshake:
-//! somebody on the path could insert data, which would then count as encrypted (CVE-2011-0411,
-//! CVE-2021-23222).
+//! Each negotiation ends when the server agrees to start TLS. Any data between that point and the
+//! handshake is rejected, because an on-path attacker could inject plaintext that would be treated
+//! as encrypted (CVE-2011-0411, CVE-2021-23222).
 //!
-//! To add a protocol with lines of text, add a row to `lines.rs`. For another one, add a file with
-//! one function, and its arm below. `leave.rs` ends the connection.
+//! To support a line-based protocol, add a script to `lines.rs`. For other protocols, add a module
+//! with a `negotiate` function and a match arm below. `close.rs` closes connections cleanly.
 
 mod ldap;
 mod leave;
@@ -21,7 +21,7 @@ use hyperverge_protocol::monitor::StartTls;
 use hyperverge_protocol::outcome::{Observation, Reason};
 pub use leave::{leave, leave_greeted_mysql, leave_mysql, say_goodbye};
 
-/// Starts TLS: after the dialogue of `protocol`, or else at once.
+/// Upgrades the connection to TLS, negotiating STARTTLS first if `protocol` is set.
 pub(super) async fn secure(
     protocol: Option<StartTls>,
     tls: &Secure,
@@ -36,8 +36,9 @@ pub(super) async fn secure(
     if protocol != Some(StartTls::Mysql) {
         return talk.begin_tls(&handshake, deadline, seen).await;
     }
-    // MySQL counts a broken handshake against this host. So a refused certificate gets the whole
-    // handshake and a login without credentials.
+
+    // MySQL counts aborted handshakes against the client's host. So even if the certificate is
+    // rejected, complete the handshake and attempt a login without credentials.
     handshake.defer_refusal();
     talk.begin_tls(&handshake, deadline, seen).await?;
     let Some(refusal) = handshake.refusal(talk.shown()) else { return Ok(()) };
@@ -45,7 +46,7 @@ pub(super) async fn secure(
     Err(refusal)
 }
 
-/// Runs the dialogue up to the client's handshake.
+/// Runs the plaintext negotiation that precedes the TLS handshake.
 async fn negotiate(
     protocol: StartTls,
     talk: &mut Conversation<'_>,
@@ -62,12 +63,12 @@ async fn negotiate(
     }
 }
 
-/// The failure if the server refuses TLS or does not speak the protocol.
+/// Returns the failure for a server that rejects TLS or doesn't follow the protocol.
 fn refused(talk: &Conversation<'_>, how: &str) -> Failure {
     Failure::target(Reason::Starttls, format!("{} {how}", talk.shown()))
 }
 
-/// Waits until the answer has at least `count` bytes.
+/// Reads until the response has at least `count` bytes.
 async fn at_least(
     count: usize,
     talk: &mut Conversation<'_>,
@@ -79,7 +80,7 @@ async fn at_least(
     Ok(())
 }
 
-/// Checks that the server has sent no more than `count` bytes.
+/// Returns an error if the response is longer than `count` bytes.
 fn exactly(count: usize, talk: &Conversation<'_>) -> Result<(), Failure> {
     if talk.answer().len() > count {
         return Err(refused(talk, "went on in the clear after it had agreed to begin TLS"));

@@ -1,4 +1,5 @@
-//! MySQL and MariaDB: the server sends a greeting, and the client answers with a request for TLS.
+//! TLS negotiation for MySQL and MariaDB, in which the client replies to the server's greeting with
+//! a TLS request.
 
 use super::{at_least, exactly, leave_greeted_mysql, refused};
 use crate::probe::conversation::Conversation;
@@ -12,7 +13,7 @@ use std::io;
 
 const NO_GREETING: &str = "did not greet as a MySQL server does";
 
-/// Makes a login without a password, and ends the connection.
+/// Attempts a login without a password, and then disconnects.
 pub(super) async fn log_in(talk: &mut Conversation<'_>, is_secured: bool) -> io::Result<()> {
     let mut login = Login::of_nobody(is_secured);
     let mut heard = talk.part(&login.begin()).await?;
@@ -36,6 +37,7 @@ pub(super) async fn negotiate(
     let length = Packet::length(talk.answer()).filter(|length| *length <= limits::LINE_BYTES);
     let whole = HEAD_BYTES + length.ok_or_else(|| refused(talk, NO_GREETING))?;
     at_least(whole, talk, deadline).await?;
+
     let content = &talk.answer()[HEAD_BYTES..whole];
     if content.first() == Some(&ERROR) {
         return Err(refused(talk, "greeted with an error"));
@@ -44,6 +46,7 @@ pub(super) async fn negotiate(
         leave_greeted_mysql(talk, false, deadline).await;
         return Err(refused(talk, "is a MySQL server without TLS"));
     }
+
     exactly(whole, talk)?;
     talk.say(&tls_request(), deadline).await
 }

@@ -1,12 +1,13 @@
-//! PostgreSQL: the client sends an `SSLRequest`, and the server answers with one byte (PostgreSQL
-//! documentation, "Frontend/Backend Protocol", section "SSL Session Encryption").
+//! TLS negotiation for PostgreSQL, in which the client sends an `SSLRequest` and the server
+//! responds with one byte. See "SSL Session Encryption" in PostgreSQL's "Frontend/Backend Protocol"
+//! documentation.
 
 use super::{at_least, exactly, refused};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 
-/// The length, 8, and the code 80877103.
+/// An encoded `SSLRequest`: the message length (8) followed by the request code (80877103).
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 
 pub(super) async fn negotiate(

@@ -1,7 +1,7 @@
-//! `kind: tcp`: a connection, and the monitor's dialogue on it.
+//! The TCP probe (`kind: tcp`), which connects and runs the monitor's send and expect steps.
 //!
-//! `session.rs` makes the whole check. It also serves `kind: tls`, whose dialogue ends with the
-//! handshake. `steps.rs` runs the monitor's own dialogue.
+//! `session.rs` runs the check, and is also used by `kind: tls`, which stops after the handshake.
+//! `steps.rs` runs the configured steps.
 
 mod session;
 mod steps;
@@ -13,7 +13,7 @@ pub use session::Session;
 pub(super) use session::{Secure, secure};
 use steps::Steps;
 
-/// A prepared monitor of this kind.
+/// A probe that connects to a TCP port.
 #[derive(Debug)]
 pub struct TcpProbe(Session);
 

@@ -1,4 +1,4 @@
-//! Makes a check over one TCP connection.
+//! Runs a check over a single TCP connection.
 
 use super::Steps;
 use crate::probe::conversation::Conversation;
@@ -19,20 +19,20 @@ use rustls_pki_types::ServerName;
 /// The default port of MySQL and MariaDB.
 const MYSQL_PORT: u16 = 3306;
 
-/// What all checks of one monitor share.
+/// Configuration shared by all checks of a TCP or TLS monitor.
 #[derive(Debug)]
 pub struct Session {
     target: Target,
     route: Route,
     opening: Opening,
-    /// Set if TLS is used.
+    /// `None` if the check doesn't use TLS.
     tls: Option<Secure>,
     steps: Steps,
     judge: Judge,
     timeout: Span,
 }
 
-/// How a connection begins.
+/// Whether and how TLS is started when the connection opens.
 #[derive(Debug, Clone, Copy)]
 enum Opening {
     Plain,
@@ -40,7 +40,7 @@ enum Opening {
     StartTls(StartTls),
 }
 
-/// The TLS client, and the name of the server.
+/// The client and server name to use for a TLS handshake.
 #[derive(Debug)]
 pub(in crate::probe) struct Secure {
     pub(in crate::probe) client: TlsClient,
@@ -48,7 +48,8 @@ pub(in crate::probe) struct Secure {
 }
 
 impl Session {
-    /// `tls` means TLS from the first byte.
+    /// Prepares a session for `spec`. If `implicit_tls` is set, the handshake starts immediately
+    /// after connecting.
     pub fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
@@ -64,6 +65,7 @@ impl Session {
         };
         let encrypted = !matches!(opening, Opening::Plain) || steps.contains(&Step::Starttls);
         let tls = encrypted.then(|| secure(context, spec, &target)).transpose()?;
+
         Ok(Self {
             target,
             route: Route::new(&spec.network),
@@ -75,7 +77,7 @@ impl Session {
         })
     }
 
-    /// Makes one check.
+    /// Runs one check, subject to the monitor's timeout.
     pub async fn run(&self, context: &ProbeContext) -> Ended {
         timed!(self.timeout, |deadline, seen| self.check(context, &mut deadline, &mut seen).await)
     }
@@ -91,6 +93,7 @@ impl Session {
         let mut talk = Conversation::new(wire, &self.target.shown);
         let talked = self.talk(&mut talk, deadline, seen).await;
         talk.note(seen);
+
         let judged = talked.and_then(|()| {
             let answer = Answer { body: talk.heard(), ..Answer::default() };
             Ok(self.judge.judge(seen, &answer, context.0.time.unix_ms())?)
@@ -115,7 +118,8 @@ impl Session {
             _ => {}
         }
         self.steps.take(talk, self.tls.as_ref(), deadline, seen).await?;
-        // A monitor with steps ends the protocol itself.
+
+        // Close the session cleanly, unless the monitor has steps and is responsible for doing so.
         match self.opening {
             _ if !self.steps.is_empty() => {}
             Opening::StartTls(protocol) => starttls::leave(protocol, talk, deadline).await?,
@@ -128,7 +132,7 @@ impl Session {
     }
 }
 
-/// The data for a TLS handshake with the monitor's target.
+/// Builds the parameters for a TLS handshake with the monitor's target.
 pub(in crate::probe) fn secure(
     context: &ProbeContext,
     spec: &MonitorSpec,

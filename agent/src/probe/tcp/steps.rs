@@ -1,4 +1,4 @@
-//! `tcp.steps`: the monitor's dialogue, with data to send and data to wait for.
+//! Runs a monitor's `tcp.steps`, which send data and wait for expected responses.
 
 use super::session::Secure;
 use crate::probe::conversation::Conversation;
@@ -11,7 +11,7 @@ use hyperverge_protocol::pattern::Pattern;
 use hyperverge_protocol::problem::FieldProblem;
 use memchr::memmem::Finder;
 
-/// The compiled dialogue of a monitor.
+/// A monitor's compiled `tcp.steps`.
 #[derive(Debug)]
 pub(super) struct Steps(Vec<Action>);
 
@@ -24,7 +24,7 @@ enum Action {
 
 #[derive(Debug)]
 enum Wanted {
-    /// Text of a protocol with lines.
+    /// Matches a substring in a line-based protocol.
     Text(Finder<'static>),
     Bytes(Finder<'static>),
     Pattern(Pattern),
@@ -37,7 +37,7 @@ impl Steps {
             let bytes = |digits: &str| {
                 hex::decode(digits).map_err(|_| problem("must be hexadecimal digits".to_owned()))
             };
-            let wanted = |wanted| Action::Await(Box::new(wanted));
+            let wanted = |matcher| Action::Await(Box::new(matcher));
             Ok(match step {
                 Step::Send(text) => Action::Say(text.as_bytes().to_vec()),
                 Step::SendHex(digits) => Action::Say(bytes(digits)?),
@@ -59,7 +59,7 @@ impl Steps {
         self.0.is_empty()
     }
 
-    /// Runs all steps.
+    /// Runs the steps in order.
     pub(super) async fn take(
         &self,
         talk: &mut Conversation<'_>,
@@ -84,17 +84,20 @@ impl Steps {
     }
 }
 
-/// Decides when to search an answer that grows. At first it is searched whenever more data arrives.
-/// After [`limits::SEARCH_STEPS`] it is searched when it has doubled, and at its end.
+/// Limits how often a growing response is searched.
+///
+/// The response is searched after every read until [`limits::SEARCH_STEP_BUDGET`] is spent. After
+/// that, it is searched only when it doubles in size or ends.
 #[derive(Debug, Default)]
 struct Looks {
     spent: usize,
-    /// Length of the answer at the last search.
+    /// Length of the response when it was last searched.
     searched: usize,
 }
 
 impl Looks {
-    /// Whether to search an answer of `len` bytes, which takes `steps`.
+    /// Returns `true` if a response of `len` bytes should be searched now, and if so records the
+    /// search's `cost`.
     fn is_due(&mut self, len: usize, steps: usize) -> bool {
         let due = self.spent < limits::SEARCH_STEPS || len >= 2 * self.searched;
         if due {
@@ -105,7 +108,7 @@ impl Looks {
     }
 }
 
-/// Waits until the answer contains `wanted`, which step `at` expects.
+/// Reads until the response satisfies `matcher`. `step_index` is used in failure messages.
 async fn listen(
     at: usize,
     wanted: &Wanted,
@@ -121,17 +124,20 @@ async fn listen(
         {
             return Ok(());
         }
+
         let heard = talk.hear_or_end(deadline).await;
         let over = !matches!(heard, Ok(true)) && looks.searched < talk.answer().len();
         if over && wanted.is_in(talk.answer()).ok_or_else(|| tiresome(at, talk))? {
             return Ok(());
         }
+
         match heard {
             Ok(true) => {}
-            // After a proper close, nothing is missing from the answer.
+            // The server closed the connection cleanly, so the response is complete and doesn't
+            // match.
             Ok(false) if !talk.answer().is_empty() => return Err(wrong(at, "closed", talk)),
             Ok(false) => return Err(talk.ended()),
-            // A complete but wrong answer is not a timeout.
+            // Report a complete but unexpected response as a mismatch rather than a timeout.
             Err(failure) if is_timeout(&failure) && wanted.was_missed(talk.answer()) => {
                 return Err(wrong(at, "stopped answering", talk));
             }
@@ -144,7 +150,8 @@ fn is_timeout(failure: &Failure) -> bool {
     matches!(failure.reason, Reason::TimeoutProcessing | Reason::TimeoutTransfer)
 }
 
-/// Never shows the expected data, which may be a secret.
+/// Returns the failure for an unexpected response. The expected data is omitted because it may be
+/// secret.
 fn wrong(at: usize, how: &str, talk: &Conversation<'_>) -> Failure {
     let (shown, count) = (talk.shown(), talk.answer().len());
     let message =
@@ -161,7 +168,7 @@ fn tiresome(at: usize, talk: &Conversation<'_>) -> Failure {
 }
 
 impl Wanted {
-    /// The most steps that a search of `len` bytes takes.
+    /// Returns the worst-case number of steps needed to search `len` bytes.
     fn steps(&self, len: usize) -> usize {
         match self {
             Self::Text(_) | Self::Bytes(_) => 1 + len / 32,
@@ -169,7 +176,7 @@ impl Wanted {
         }
     }
 
-    /// Returns `None` if the search was given up.
+    /// Returns whether `response` matches, or `None` if the search exceeded its step limit.
     fn is_in(&self, answer: &[u8]) -> Option<bool> {
         match self {
             Self::Text(finder) | Self::Bytes(finder) => Some(finder.find(answer).is_some()),
@@ -177,8 +184,8 @@ impl Wanted {
         }
     }
 
-    /// Whether a wrong `answer` seems complete: it is as long as the expected bytes, or ends with a
-    /// line end.
+    /// Returns `true` if `response` appears complete, because it is as long as the expected bytes
+    /// or ends with a newline.
     fn was_missed(&self, answer: &[u8]) -> bool {
         match self {
             Self::Bytes(finder) => answer.len() >= finder.needle().len(),
@@ -203,7 +210,8 @@ mod tests {
         let most = wanted.steps(limits::CONVERSATION_BYTES);
         assert!(looks.spent < limits::SEARCH_STEPS + 16 * most, "{looks:?}");
         assert!(looks.searched >= limits::CONVERSATION_BYTES / 2, "{looks:?}");
-        // What is cheap is searched whenever more has come.
+
+        // A cheap search runs after every read.
         let mut looks = Looks::default();
         let wanted = Wanted::Text(Finder::new("220").into_owned());
         assert!((0..1_000).all(|len| looks.is_due(len, wanted.steps(len))));

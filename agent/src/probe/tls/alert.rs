@@ -1,5 +1,5 @@
-//! Explains failed handshakes whose certificate was not the cause, by the server's alert or the way
-//! the connection ended.
+//! Describes handshake failures that aren't caused by the server's certificate, based on the alert
+//! received or how the connection closed.
 
 use super::witness::Witness;
 use crate::probe::failure::Failure;
@@ -8,8 +8,8 @@ use hyperverge_protocol::outcome::Reason;
 use rustls::{AlertDescription as Alert, Error, InvalidMessage, PeerIncompatible};
 use std::io;
 
-/// The failure of a handshake with the server `shown`. `offered` are the protocols in the client's
-/// ALPN.
+/// Converts a handshake error to a check failure. `offered_alpn` lists the protocols that the
+/// client offered.
 pub(super) fn judge_handshake(
     shown: &str,
     error: &io::Error,
@@ -28,9 +28,11 @@ pub(super) fn judge_handshake(
     }
 }
 
-/// The failure for an error on a stream, if TLS or a flood of data is the cause. In TLS 1.3 a
-/// server judges the client certificate after the handshake, so its alert comes instead of the
-/// first answer.
+/// Converts a read error to a check failure if it was caused by TLS or by the connection's read
+/// limit.
+///
+/// In TLS 1.3, the server verifies the client certificate after the client finishes the handshake,
+/// so a rejection arrives on the first read.
 pub fn judge_read(shown: &str, error: &io::Error) -> Option<Failure> {
     if Flood::is_in(error) {
         return Some(flood(shown));
@@ -39,19 +41,19 @@ pub fn judge_read(shown: &str, error: &io::Error) -> Option<Failure> {
     concerns_client(*alert).then(|| client_certificate(shown, *alert))
 }
 
-/// The failure for the error `code` with which a server closes a QUIC connection, if TLS is the
-/// cause. There too the client certificate is judged last.
+/// Converts a QUIC close `code` to a check failure if the server rejected the client certificate,
+/// which happens after the handshake.
 pub fn judge_close(shown: &str, code: u64) -> Option<Failure> {
     let alert = Alert::from(quic_alert(code)?);
     concerns_client(alert).then(|| client_certificate(shown, alert))
 }
 
-/// The TLS alert in an error code of QUIC (RFC 9001, section 4.8).
+/// Extracts the TLS alert from a QUIC error code (RFC 9001, section 4.8).
 pub fn quic_alert(code: u64) -> Option<u8> {
     u8::try_from(code.checked_sub(0x100)?).ok()
 }
 
-/// The failure for an alert of QUIC, if there is one.
+/// Returns the failure for a QUIC handshake, based on its TLS alert if there was one.
 pub(super) fn judge_alert(
     shown: &str,
     alert: Option<u8>,
@@ -96,7 +98,7 @@ fn judge(shown: &str, error: &Error, witness: &Witness, offered: &[Vec<u8>]) -> 
         Error::AlertReceived(Alert::CertificateRequired) => {
             client_certificate(shown, Alert::CertificateRequired)
         }
-        // Such an alert can only be about the client certificate if the server asked for one.
+        // These alerts refer to the client certificate only if the server requested one.
         Error::AlertReceived(alert)
             if witness.asked()
                 && (concerns_client(*alert) || *alert == Alert::HandshakeFailure) =>
@@ -139,7 +141,7 @@ fn judge(shown: &str, error: &Error, witness: &Witness, offered: &[Vec<u8>]) -> 
     }
 }
 
-/// Alerts for a refused client certificate (RFC 8446, section 6.2).
+/// Returns `true` if `alert` can indicate a rejected client certificate (RFC 8446, section 6.2).
 fn concerns_client(alert: Alert) -> bool {
     matches!(
         alert,
@@ -167,7 +169,7 @@ fn client_certificate(shown: &str, alert: Alert) -> Failure {
     failed(shown, Reason::TlsClientCertificate, says)
 }
 
-/// The failure if the server accepts none of the offered protocols.
+/// Returns the failure for a server that accepts none of the offered ALPN protocols.
 fn no_protocol(shown: &str, offered: &[Vec<u8>]) -> Failure {
     let http = |name: &[u8]| match name {
         b"http/1.1" => Some("HTTP/1.1"),

@@ -1,5 +1,7 @@
-//! The supported signature algorithms. ring lacks some ECDSA ones that servers and private
-//! authorities use, so they are added here: P-521, and SHA-512 with any curve.
+//! Supported signature algorithms.
+//!
+//! This extends `ring` with ECDSA variants used by some servers and private CAs: P-521, and SHA-512
+//! with any curve.
 
 use p521::ecdsa::signature::hazmat::PrehashVerifier;
 use rustls::SignatureScheme;
@@ -12,13 +14,13 @@ use std::sync::LazyLock;
 
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 
-/// The algorithms for certificates and handshakes.
+/// Returns the algorithms used to verify certificate and handshake signatures.
 pub(super) fn all() -> WebPkiSupportedAlgorithms {
-    // rustls needs lists with a static lifetime. They are made only once.
+    // rustls needs `'static` slices, so build and leak them only once.
     static ALL: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::new(|| {
         let rings = ring::default_provider().signature_verification_algorithms;
         let mut mapping: Vec<(SignatureScheme, &'static [Algorithm])> = rings.mapping.to_vec();
-        // In TLS 1.2 a scheme does not determine the curve.
+        // Add P-521 to the existing schemes, because a TLS 1.2 scheme doesn't fix the curve.
         for (scheme, algorithms) in &mut mapping {
             let more: Algorithm = match scheme {
                 SignatureScheme::ECDSA_NISTP256_SHA256 => &P521_SHA256,
@@ -27,7 +29,7 @@ pub(super) fn all() -> WebPkiSupportedAlgorithms {
             };
             *algorithms = [*algorithms, &[more]].concat().leak();
         }
-        // TLS 1.3 uses only the first algorithm, which has the name of the scheme.
+        // TLS 1.3 uses only the first algorithm, so that one must match the scheme's name.
         mapping.push((SignatureScheme::ECDSA_NISTP521_SHA512, &OURS[..3]));
         let all = [rings.all, &OURS].concat();
         WebPkiSupportedAlgorithms { all: all.leak(), mapping: mapping.leak() }
@@ -37,13 +39,13 @@ pub(super) fn all() -> WebPkiSupportedAlgorithms {
 
 type Verifies = fn(&[u8], &[u8], &[u8]) -> Option<()>;
 
-/// ECDSA with a curve and a digest.
+/// An ECDSA verifier for one combination of curve and digest.
 #[derive(Debug)]
 struct Ecdsa {
     curve: AlgorithmIdentifier,
     id: AlgorithmIdentifier,
     digest: fn(&[u8]) -> Vec<u8>,
-    /// Verifies with the key, a digest and the signature.
+    /// Verifies a signature, given the public key, the digest and the signature.
     verifies: Verifies,
 }
 
@@ -53,7 +55,7 @@ macro_rules! ecdsa {
             curve: alg_id::$curve,
             id: alg_id::$id,
             digest: |message| $digest::digest(message).to_vec(),
-            verifies: |key, digest, signature| {
+            verify: |key, digest, signature| {
                 let key = $of::ecdsa::VerifyingKey::from_sec1_bytes(key).ok()?;
                 let signature = $of::ecdsa::Signature::from_der(signature).ok()?;
                 key.verify_prehash(digest, &signature).ok()

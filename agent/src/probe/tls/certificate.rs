@@ -1,4 +1,4 @@
-//! Reads the fields of a certificate.
+//! Helpers for inspecting X.509 certificates.
 
 use rustls::CertificateError;
 use rustls_pki_types::{CertificateDer, UnixTime};
@@ -15,47 +15,45 @@ use x509_parser::prelude::FromDer;
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::X509Name;
 
-/// The length of a certificate's name in messages.
+/// Maximum length of a certificate name in failure messages.
 const NAME_BYTES: usize = 100;
-/// The shortest accepted RSA key (NIST SP 800-131A, and all browsers).
+/// Minimum RSA key size, as required by NIST SP 800-131A and all browsers.
 const RSA_BITS: usize = 2048;
 
-/// Reads `certificate`. Returns `None` if it is invalid. Extensions are only read when they are
-/// needed.
+/// Parses `certificate`, returning `None` if it is malformed. Extensions are parsed on demand.
 pub(super) fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
     let mut parser = X509CertificateParser::new().with_deep_parse_extensions(false);
     parser.parse(certificate.as_ref()).ok().map(|(_, parsed)| parsed)
 }
 
-/// When it expires, Unix seconds.
+/// Returns the certificate's expiry time in seconds since the Unix epoch.
 pub(super) fn expires_s(certificate: &X509Certificate<'_>) -> i64 {
     certificate.validity().not_after.timestamp()
 }
 
-/// Its lifetime in seconds.
+/// Returns the length of the certificate's validity period in seconds.
 pub(super) fn lifetime_s(certificate: &X509Certificate<'_>) -> i64 {
     let validity = certificate.validity();
     validity.not_after.timestamp().saturating_sub(validity.not_before.timestamp())
 }
 
-/// Whether subject and issuer are the same.
+/// Returns `true` if the certificate's subject and issuer are equal.
 pub(super) fn is_self_signed(certificate: &X509Certificate<'_>) -> bool {
     certificate.subject().as_raw() == certificate.issuer().as_raw()
 }
 
-/// The part of `certificate` that its issuer has signed.
+/// Returns the part of `certificate` that is covered by the issuer's signature.
 pub(super) fn signed_part(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     parse(certificate).map(|parsed| parsed.tbs_certificate.as_ref().to_vec())
 }
 
-/// A copy of an authority's certificate that says that it is not an authority. Its signature is
-/// invalid.
+/// Returns a copy of a CA certificate with its CA flag cleared, which invalidates the signature.
 pub(super) fn without_authority(
     certificate: &CertificateDer<'_>,
 ) -> Option<CertificateDer<'static>> {
     let parsed = parse(certificate)?;
     let value = extension(&parsed, &OID_X509_EXT_BASIC_CONSTRAINTS)?;
-    // BasicConstraints is a sequence that begins with a boolean, `cA`.
+    // `BasicConstraints` is a sequence whose first element is the `cA` boolean.
     let [0x30, _, 0x01, 0x01, 0xff, ..] = value else { return None };
     let at = value.as_ptr().addr().checked_sub(certificate.as_ptr().addr())? + 4;
     let mut copy = certificate.to_vec();
@@ -63,7 +61,7 @@ pub(super) fn without_authority(
     Some(copy.into())
 }
 
-/// Whether it lists its purposes, and servers are not among them.
+/// Returns `true` if the certificate has an extended key usage that excludes server authentication.
 pub(super) fn is_for_no_server(certificate: &X509Certificate<'_>) -> bool {
     extension(certificate, &OID_X509_EXT_EXTENDED_KEY_USAGE)
         .and_then(|value| ExtendedKeyUsage::from_der(value).ok())
@@ -74,19 +72,19 @@ fn extension<'a>(certificate: &X509Certificate<'a>, oid: &Oid<'_>) -> Option<&'a
     certificate.iter_extensions().find(|extension| extension.oid == *oid).map(|one| one.value)
 }
 
-/// The subject of `certificate`, as encoded there.
+/// Returns the certificate's DER-encoded subject.
 pub(super) fn subject_der(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     parse(certificate).map(|parsed| parsed.subject().as_raw().to_vec())
 }
 
-/// Its common name, or else its first alternative name.
+/// Returns the certificate's common name, falling back to its first subject alternative name.
 pub(super) fn subject(certificate: &X509Certificate<'_>) -> String {
     common_name(certificate.subject())
         .or_else(|| alternative_name(certificate))
         .unwrap_or_else(|| name(certificate.subject()))
 }
 
-/// The common name, or else the whole name.
+/// Returns the common name, falling back to the full distinguished name.
 pub(super) fn name(name: &X509Name<'_>) -> String {
     common_name(name).unwrap_or_else(|| shown(&name.to_string()))
 }
@@ -110,15 +108,16 @@ fn alternative_name(certificate: &X509Certificate<'_>) -> Option<String> {
     })
 }
 
-/// A name for messages. The target may have written anything, so it is cut and has no control
-/// characters.
+/// Truncates an untrusted name and strips control characters, so that it is safe to include in
+/// messages.
 pub(super) fn shown(text: &str) -> String {
     let end = text.floor_char_boundary(NAME_BYTES);
     text[..end].chars().filter(|c| !c.is_control()).collect()
 }
 
-/// What is too weak about `certificate`, as the end of a sentence. A root is trusted for its key,
-/// so with `is_root` its signature does not matter.
+/// Describes a weak key or signature, as a phrase such as "is signed with SHA-1".
+///
+/// The signature is ignored if `is_root` is set, because a root is trusted by its key.
 pub(super) fn weakness(certificate: &X509Certificate<'_>, is_root: bool) -> Option<String> {
     if let Ok(PublicKey::RSA(key)) = certificate.public_key().parsed() {
         let bits = bits(key.modulus);
@@ -146,7 +145,7 @@ fn bits(number: &[u8]) -> usize {
     digits.len() * 8 - usize::try_from(leading).unwrap_or_default()
 }
 
-/// Checks that `certificate` is valid at `now`, and nothing else.
+/// Checks only that `now` is within the certificate's validity period.
 pub(super) fn verify_time(
     certificate: &CertificateDer<'_>,
     now: UnixTime,

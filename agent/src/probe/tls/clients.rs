@@ -1,8 +1,8 @@
-//! Shares one TLS configuration among monitors with equal options.
+//! Shares TLS configurations between monitors with equal options.
 //!
-//! The prepared monitors own a configuration. The maps here only find it again, by a digest of its
-//! options. So ten thousand ordinary monitors share one, and no private key stays in memory after
-//! its monitor is removed.
+//! Configurations are owned by the prepared monitors. The caches here hold only weak references,
+//! keyed by a digest of the options. As a result, 10,000 typical monitors share one configuration,
+//! and a private key is freed when its monitor is removed.
 
 use super::algorithms;
 use super::groups;
@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-/// Makes and finds [`TlsClient`]s.
+/// Creates and caches [`TlsClient`]s.
 pub struct TlsClients {
     provider: Arc<CryptoProvider>,
     time: Arc<ControlTime>,
@@ -39,22 +39,22 @@ struct Shared {
     clients: Kept<Common>,
 }
 
-/// The TLS client of one or more monitors. It is cheap to clone.
+/// A TLS client that may be shared by several monitors. Cheap to clone.
 #[derive(Clone)]
 pub struct TlsClient {
     common: Arc<Common>,
-    /// The name to request and to verify instead of the target's host.
+    /// Overrides the target's host name for SNI and certificate verification.
     server_name: Option<ServerName<'static>>,
 }
 
-/// What the handshakes of a client share.
+/// Configuration shared by all of a client's handshakes.
 pub(super) struct Common {
     pub(super) config: ClientConfig,
     pub(super) rules: Arc<Rules>,
 }
 
-/// Prefers AES-128 with SHA-256, as browsers do. Most processors have instructions for it, and
-/// SHA-384 makes a handshake some percent slower.
+/// Returns a crypto provider that prefers AES-128 with SHA-256, as browsers do. Most CPUs
+/// accelerate this suite, and SHA-384 makes handshakes a few per cent slower.
 fn provider() -> CryptoProvider {
     let mut provider = rustls::crypto::ring::default_provider();
     provider.signature_verification_algorithms = algorithms::all();
@@ -65,7 +65,7 @@ fn provider() -> CryptoProvider {
 }
 
 impl TlsClients {
-    /// Trusts `roots`, and checks certificates against `time`.
+    /// Creates a cache of clients that trust `roots` and check certificate validity against `time`.
     pub fn new(roots: &Roots, time: &ControlTime) -> Self {
         let provider = Arc::new(provider());
         let agents = Trust::of_agent(&provider, roots);
@@ -80,9 +80,10 @@ impl TlsClients {
         }
     }
 
-    /// The client for a monitor with the section `options`. It verifies certificates if `verify` is
-    /// set, and offers `protocols` in ALPN (see [`super::alpn`]). The caller handles
-    /// `options.verify`, `.alpn` and `.starttls`.
+    /// Returns a client for a monitor's TLS `options` that offers `protocols` with ALPN (see
+    /// [`super::alpn`]). Certificates are verified if `verify` is set.
+    ///
+    /// The caller is responsible for `options.verify`, `options.alpn` and `options.starttls`.
     pub fn client(
         &self,
         options: &TlsOptions,
@@ -99,10 +100,12 @@ impl TlsClients {
             options.min_version,
             protocols,
         ));
+
         let mut shared = self.lock();
         if let Some(common) = shared.clients.find(&key) {
             return Ok(TlsClient { common, server_name });
         }
+
         let trust = match &options.ca {
             _ if !verify => Arc::clone(&self.anybody),
             None => Arc::clone(&self.agents),
@@ -115,7 +118,8 @@ impl TlsClients {
         Ok(TlsClient { common, server_name })
     }
 
-    /// The authorities in `pem`. They are shared, because many monitors trust the same ones.
+    /// Returns a trust store for the CAs in `pem`. Stores are cached because many monitors trust
+    /// the same CAs.
     fn authorities(
         &self,
         kept: &mut Kept<Trust>,
@@ -131,13 +135,13 @@ impl TlsClients {
     }
 
     fn lock(&self) -> MutexGuard<'_, Shared> {
-        // Each change of the maps is complete, even after a panic.
+        // Ignore poisoning, because a panic can't leave the maps partially updated.
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl TlsClient {
-    /// A handshake with `host`, or with the name in the section `tls`.
+    /// Prepares a handshake with `host`, or with `tls.server_name` if that is configured.
     pub fn begin(&self, host: &ServerName<'static>) -> Handshake {
         Handshake::new(&self.common, self.server_name.as_ref().unwrap_or(host).clone())
     }
@@ -158,13 +162,13 @@ impl fmt::Debug for TlsClients {
 type Key = [u8; 32];
 
 fn digest(parts: &impl serde::Serialize) -> Key {
-    // Texts and lists of texts can always be written as JSON.
+    // Serialising strings and lists of strings can't fail.
     let bytes = serde_json::to_vec(parts).unwrap_or_default();
     Sha256::digest(bytes).into()
 }
 
-/// Finds values by a key without owning them. Entries without a value are removed when the number
-/// of entries has doubled, so the map has at most twice as many as there are values.
+/// A cache of weak references. Dead entries are removed whenever the map doubles in size, so it
+/// holds at most twice as many entries as live values.
 struct Kept<T> {
     entries: BTreeMap<Key, Weak<T>>,
     sweep_at: usize,
@@ -223,6 +227,7 @@ mod tests {
             clients.client(&pinned(number), true, alpn::NONE).expect("a client");
         }
         assert!(clients.lock().clients.entries.len() <= limits::TLS_SWEEP);
+
         let held: Vec<_> = (0..limits::TLS_SWEEP * 3)
             .map(|number| clients.client(&pinned(number), true, alpn::NONE).expect("a client"))
             .collect();

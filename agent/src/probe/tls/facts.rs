@@ -1,4 +1,4 @@
-//! Facts about the certificate of a handshake, for the observation.
+//! Extracts the certificate and handshake details that are reported in an observation.
 
 use super::certificate;
 use super::refusal::Chain;
@@ -9,13 +9,13 @@ use rustls_pki_types::CertificateDer;
 use sha2::{Digest, Sha256};
 use x509_parser::certificate::X509Certificate;
 
-/// Facts of the certificates that a server sent.
+/// Details of the certificate chain presented by a server.
 #[derive(Debug, Clone)]
 pub(super) struct Sent {
-    /// Facts for the chain that the names in the certificates form.
+    /// Details of the chain formed by matching issuer and subject names.
     facts: TlsFacts,
-    /// The expiry of each certificate but the leaf, in the order of the server. `None` if it cannot
-    /// be read.
+    /// The expiry of each non-leaf certificate in the order sent, or `None` if it couldn't be
+    /// parsed.
     others: Box<[Option<Expiry>]>,
 }
 
@@ -33,12 +33,12 @@ impl Expiry {
 }
 
 impl Sent {
-    /// Reads the certificates. Returns `None` if the leaf cannot be read.
+    /// Parses a certificate chain. Returns `None` if the leaf is malformed.
     pub(super) fn read(
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
     ) -> Option<Self> {
-        // Without certificates that the leaf does not depend on.
+        // The chain excludes certificates that the leaf doesn't depend on.
         let chain = Chain::read(leaf, intermediates);
         let parsed = chain.leaf()?;
         let mut facts = TlsFacts {
@@ -53,14 +53,17 @@ impl Sent {
             issuer: certificate::name(parsed.issuer()),
         };
         depend(&mut facts, chain.first_to_expire().map(Expiry::of).as_ref());
+
         let others = intermediates.iter().take(limits::CHAIN_CERTIFICATES);
         let others = others.map(|other| certificate::parse(other).as_ref().map(Expiry::of));
         Some(Self { facts, others: others.collect() })
     }
 
-    /// Facts of the leaf and of the intermediates at `path`, which leads to the trusted authority.
-    /// Other certificates do not matter, such as an old copy of the authority's. `None` means that
-    /// nothing was verified: then all certificates that the leaf leads to count.
+    /// Returns the details of the leaf and the intermediates on the verified `path` to a trusted
+    /// CA. Other certificates, such as an outdated copy of the root, are ignored.
+    ///
+    /// If `path` is `None`, nothing was verified, so all certificates reachable from the leaf are
+    /// included.
     pub(super) fn facts(&self, path: Option<&[usize]>) -> TlsFacts {
         let mut facts = self.facts.clone();
         if let Some(path) = path {
@@ -71,7 +74,8 @@ impl Sent {
     }
 }
 
-/// Notes which certificate expires `first` among those that the leaf depends on.
+/// Sets the chain's expiry to that of the leaf or the `earliest` expiring issuer, whichever is
+/// sooner.
 fn depend(facts: &mut TlsFacts, first: Option<&Expiry>) {
     match first.filter(|first| first.at_s < facts.leaf_expires_s) {
         Some(first) => {
@@ -85,7 +89,7 @@ fn depend(facts: &mut TlsFacts, first: Option<&Expiry>) {
     }
 }
 
-/// Adds the negotiated version and cipher.
+/// Records the negotiated TLS version and cipher suite.
 pub(super) fn negotiated(facts: &mut TlsFacts, connection: &ClientConnection) {
     facts.version = match connection.protocol_version() {
         Some(ProtocolVersion::TLSv1_2) => "1.2".to_owned(),
@@ -96,7 +100,7 @@ pub(super) fn negotiated(facts: &mut TlsFacts, connection: &ClientConnection) {
     facts.cipher = cipher.map(iana).unwrap_or_default();
 }
 
-/// IANA's name of a cipher suite. rustls writes `TLS13_` instead of `TLS_`.
+/// Returns a cipher suite's IANA name, replacing rustls's `TLS13_` prefix with `TLS_`.
 fn iana(name: &str) -> String {
     match name.strip_prefix("TLS13_") {
         Some(rest) => format!("TLS_{rest}"),
@@ -104,13 +108,14 @@ fn iana(name: &str) -> String {
     }
 }
 
-/// Writes `facts` into the observation. After several handshakes, the certificate and the chain
-/// that expire first count.
+/// Stores `facts` in the observation. If a check makes several handshakes, the earliest leaf and
+/// chain expiries are kept.
 pub fn note(seen: &mut Observation, facts: TlsFacts) {
     let earliest = seen
         .certificate_expires_s
         .map_or(facts.leaf_expires_s, |before| before.min(facts.leaf_expires_s));
     seen.certificate_expires_s = Some(earliest);
+
     let known = &mut seen.details_mut().tls;
     let first = |facts: &TlsFacts| (facts.chain_expires_s, facts.leaf_expires_s);
     if known.as_ref().is_none_or(|known| first(&facts) < first(known)) {
@@ -155,6 +160,7 @@ mod tests {
             let others: Vec<_> = others.iter().map(|der| (*der).clone()).collect();
             Sent::read(leaf.der(), &others).expect("certificates").facts(None).chain_expires_s
         };
+
         let (good, late, stray) = (good.der(), late.der(), stray.der());
         let (in_2020, in_2040, in_2050) = (1_577_836_800, 2_208_988_800, 2_524_608_000);
         assert_eq!(sent(&[]), in_2050);

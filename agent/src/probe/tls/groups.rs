@@ -1,8 +1,8 @@
-//! The groups for the key exchange: those of ring, and secp521r1 at the end.
+//! Supported key exchange groups: those provided by `ring`, followed by secp521r1.
 //!
-//! The first message has no key share for it, so it only costs two bytes in the list. A server that
-//! needs it asks for a share. In TLS 1.2, servers with a certificate of this curve look for it in
-//! the list.
+//! The `ClientHello` has no key share for secp521r1, so offering it costs only two bytes, and a
+//! server that needs it requests a share. TLS 1.2 servers with a P-521 certificate also require the
+//! group to be listed.
 
 use p521::ecdh::EphemeralSecret;
 use p521::elliptic_curve::Generate;
@@ -48,9 +48,12 @@ impl ActiveKeyExchange for Exchange {
     fn complete(self: Box<Self>, theirs: &[u8]) -> Result<SharedSecret, Error> {
         let refused = || Error::from(PeerMisbehaved::InvalidKeyShare);
         // TLS allows only the uncompressed form of a point (RFC 8446, section 4.2.8.2).
-        let theirs = Some(theirs).filter(|theirs| theirs.first() == Some(&4));
-        let theirs = PublicKey::from_sec1_bytes(theirs.ok_or_else(refused)?);
-        let shared = self.secret.diffie_hellman(&theirs.map_err(|_| refused())?);
+        if theirs.first() != Some(&4) {
+            return Err(refused());
+        }
+
+        let peer_key = PublicKey::from_sec1_bytes(theirs).map_err(|_| refused())?;
+        let shared = self.secret.diffie_hellman(&peer_key);
         Ok(SharedSecret::from(shared.raw_secret_bytes().as_slice()))
     }
 

@@ -1,4 +1,4 @@
-//! One handshake, over TCP or inside QUIC.
+//! A single TLS handshake, over TCP or QUIC.
 
 use super::alert;
 use super::clients::Common;
@@ -15,13 +15,13 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// A handshake with its witness.
+/// A TLS handshake that records certificate details, even if it fails.
 ///
-/// | | over TCP | inside QUIC |
+/// | | TCP | QUIC |
 /// |---|---|---|
-/// | first | [`over`](Self::over) | pass [`config`](Self::config) and [`name`](Self::name) |
-/// | then | [`facts`](Self::facts) | [`facts_in_quic`](Self::facts_in_quic) |
-/// | if it failed | [`failure`](Self::failure) | [`failure_in_quic`](Self::failure_in_quic) |
+/// | Connect | [`Self::connect`] | pass [`Self::config`] and [`Self::server_name`] to quinn |
+/// | Get the details | [`Self::take_facts`] | [`Self::take_quic_facts`] |
+/// | Explain an error | [`Self::classify_error`] | [`Self::classify_quic_error`] |
 #[derive(Debug)]
 pub struct Handshake {
     config: Arc<ClientConfig>,
@@ -29,12 +29,12 @@ pub struct Handshake {
     witness: Arc<Witness>,
 }
 
-/// A stream whose peer is verified.
+/// A TLS stream whose peer has been verified.
 #[derive(Debug)]
 pub struct Secured<S> {
     pub stream: TlsStream<S>,
-    /// Whether the server asked for a client certificate. In TLS 1.3 it accepts or refuses it only
-    /// after the handshake.
+    /// Whether the server requested a client certificate. In TLS 1.3, the server accepts or rejects
+    /// that certificate only after the handshake.
     pub asked: bool,
 }
 
@@ -49,38 +49,40 @@ impl Handshake {
         Self { config: Arc::new(config), name, witness }
     }
 
-    /// The configuration for this handshake only.
+    /// Returns the client configuration, which must be used only for this handshake.
     pub fn config(&self) -> &Arc<ClientConfig> {
         &self.config
     }
 
-    /// The name to request and to verify.
+    /// Returns the name used for SNI and certificate verification.
     pub fn name(&self) -> &ServerName<'static> {
         &self.name
     }
 
-    /// Whether the server asked for a client certificate.
+    /// Returns `true` if the server requested a client certificate.
     pub fn asked(&self) -> bool {
         self.witness.asked()
     }
 
-    /// Whether the client offers protocols in ALPN.
+    /// Returns `true` if the client offers any ALPN protocols.
     pub fn offers_protocols(&self) -> bool {
         !self.config.alpn_protocols.is_empty()
     }
 
-    /// Lets the handshake succeed with a refused certificate, and without the client's own. The
-    /// caller must ask for [`refusal`](Self::refusal) before it sends anything.
+    /// Allows the handshake to complete even if the server's certificate is rejected, in which case
+    /// no client certificate is sent.
+    ///
+    /// The caller must check [`Self::take_rejection`] before sending any data.
     pub fn defer_refusal(&self) {
         self.witness.defer_refusal();
     }
 
-    /// Why the certificate of the server `shown` was refused, if it was.
+    /// Returns a failure if the server's certificate was rejected.
     pub fn refusal(&self, shown: &str) -> Option<Failure> {
         self.witness.take_refusal().map(|refusal| refusal.failure(shown))
     }
 
-    /// Makes the handshake over `stream`.
+    /// Performs the handshake over `stream`.
     pub async fn over<S>(&self, stream: S) -> io::Result<TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
@@ -88,7 +90,7 @@ impl Handshake {
         TlsConnector::from(Arc::clone(&self.config)).connect(self.name.clone(), stream).await
     }
 
-    /// Takes the certificate's facts, and adds version and cipher if the handshake succeeded.
+    /// Takes the certificate details, adding the TLS version and cipher if the handshake succeeded.
     pub fn facts<S>(&self, stream: Option<&TlsStream<S>>) -> Option<TlsFacts> {
         let mut facts = self.witness.take_facts()?;
         if let Some(stream) = stream {
@@ -97,14 +99,15 @@ impl Handshake {
         Some(facts)
     }
 
-    /// The same inside QUIC, which always uses TLS 1.3 and does not report its cipher.
+    /// Takes the certificate details of a QUIC handshake. QUIC always uses TLS 1.3 and doesn't
+    /// report its cipher.
     pub fn facts_in_quic(&self) -> Option<TlsFacts> {
         let facts = self.witness.take_facts()?;
         Some(TlsFacts { version: "1.3".to_owned(), ..facts })
     }
 
-    /// Why the handshake with the server `shown` failed. A refused certificate counts more than the
-    /// end of the connection after it.
+    /// Converts a handshake error to a check failure. A rejected certificate takes precedence over
+    /// the connection error that follows it.
     pub fn failure(&self, shown: &str, error: &io::Error) -> Failure {
         if let Some(refusal) = self.refusal(shown) {
             return refusal;
@@ -112,8 +115,8 @@ impl Handshake {
         alert::judge_handshake(shown, error, &self.witness, &self.config.alpn_protocols)
     }
 
-    /// The same inside QUIC, where the error code for a TLS `alert` is 0x100 plus the alert (RFC
-    /// 9001, section 4.8).
+    /// Converts a failed QUIC handshake to a check failure. QUIC encodes a TLS `alert` as error
+    /// code 0x100 plus the alert number (RFC 9001, section 4.8).
     pub fn failure_in_quic(&self, shown: &str, alert: Option<u8>) -> Failure {
         if let Some(refusal) = self.refusal(shown) {
             return refusal;

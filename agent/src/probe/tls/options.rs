@@ -1,4 +1,4 @@
-//! Makes a client configuration of the section `tls`.
+//! Builds a rustls client configuration from a monitor's `tls` section.
 
 use super::verifier::{Rules, Verifier};
 use super::witness::Witness;
@@ -16,8 +16,8 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{PrivateKeyDer, ServerName};
 use std::sync::Arc;
 
-/// Why the section `tls` cannot be used: the field and its rule. Never contains the value, which
-/// may be a key.
+/// An invalid field in a monitor's `tls` section. The field's value is never included, because it
+/// may be a private key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TlsOptionsError {
     #[error("tls.ca must hold 1 to {} certificates in PEM form", CERTIFICATES)]
@@ -40,8 +40,8 @@ pub enum TlsOptionsError {
     Setup,
 }
 
-/// The options for hosts that the monitor does not name, such as the target of a redirect. Pins,
-/// name and client certificate are only for the monitor's target.
+/// Returns the options to use for other hosts, such as redirect targets. Pins, the server name and
+/// the client certificate are dropped because they apply only to the monitor's target.
 pub fn elsewhere(options: &TlsOptions) -> TlsOptions {
     TlsOptions {
         verify: options.verify,
@@ -51,7 +51,7 @@ pub fn elsewhere(options: &TlsOptions) -> TlsOptions {
     }
 }
 
-/// The versions to offer. Versions below 1.2 are never used (RFC 8996).
+/// Returns the protocol versions to offer. Versions below TLS 1.2 are never used (RFC 8996).
 fn versions(lowest: TlsVersion) -> &'static [&'static SupportedProtocolVersion] {
     static TLS_13: [&SupportedProtocolVersion; 1] = [&rustls::version::TLS13];
     match lowest {
@@ -60,7 +60,8 @@ fn versions(lowest: TlsVersion) -> &'static [&'static SupportedProtocolVersion] 
     }
 }
 
-/// Everything that a handshake needs except its name and its witness.
+/// Builds the shared client configuration. Each handshake supplies its own server name and
+/// recorder.
 pub(super) fn config(
     (provider, time): (&Arc<CryptoProvider>, &Arc<ControlTime>),
     options: &TlsOptions,
@@ -74,6 +75,7 @@ pub(super) fn config(
         .map_err(|_| TlsOptionsError::Setup)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Verifier::new(rules, &nobody)));
+
     let mut config = match (&options.certificate, &options.key) {
         (None, None) => builder.with_no_client_auth(),
         (Some(certificate), Some(key)) => {
@@ -83,7 +85,8 @@ pub(super) fn config(
             let key =
                 provider.key_provider.load_private_key(key).map_err(|_| TlsOptionsError::Key)?;
             let identity = CertifiedKey::new(chain, key);
-            // rustls cannot read a certificate of X.509 version 1, but servers accept one.
+            // rustls can't parse X.509 v1 certificates, but servers accept them, so check with a
+            // more lenient parser.
             let is_readable = || x509_parser::parse_x509_certificate(&identity.cert[0]).is_ok();
             match identity.keys_match() {
                 Err(rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
@@ -97,13 +100,14 @@ pub(super) fn config(
         }
         _ => return Err(TlsOptionsError::Half),
     };
+
     config.resumption = Resumption::disabled();
     config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     Ok(config)
 }
 
-/// Reads a name like a target's host: in its canonical form, and with or without brackets for an
-/// address.
+/// Parses and normalises a server name in the same way as a target's host. An IP address may be
+/// written with or without brackets.
 pub(super) fn server_name(name: &str) -> Result<ServerName<'static>, TlsOptionsError> {
     let endpoint = parse_endpoint(name).map_err(|_| TlsOptionsError::ServerName)?;
     let host = endpoint.url.host().and_then(|host| endpoint::server_name(&host));
@@ -140,6 +144,7 @@ mod tests {
         let other = Some(KeyPair::generate().expect("a key").serialize_pem());
         let nonsense = Some("nonsense".to_owned());
         let plain = TlsOptions::default;
+
         for (options, error) in [
             (TlsOptions { ca: nonsense.clone(), ..plain() }, TlsOptionsError::Ca),
             (TlsOptions { ca: key.clone(), ..plain() }, TlsOptionsError::Ca),
@@ -165,6 +170,7 @@ mod tests {
         ] {
             assert_eq!(refused(options), error);
         }
+
         let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
         let good = TlsOptions { certificate, key, ..plain() };
         clients.client(&good, true, alpn::NONE).expect("a pair");

@@ -1,8 +1,8 @@
-//! Finds the path from a server's certificate to a trusted authority.
+//! Builds the certification path from a server's certificate to a trusted CA.
 //!
-//! webpki finds and verifies it. One of its rules is disabled here: it refuses the certificate of
-//! an authority as that of a server. Companies use such certificates, and all other clients accept
-//! them. The rule does not add security, because the owner of an authority's key can issue any
+//! webpki builds and verifies the path, but this module bypasses its rule against using a CA
+//! certificate as a server certificate. Some organisations use such certificates, and other clients
+//! accept them. The rule adds no security, because the holder of a CA key can issue any
 //! certificate.
 
 use super::certificate;
@@ -14,11 +14,11 @@ use rustls_pki_types::{
 use std::sync::Arc;
 use webpki::{Cert, EndEntityCert, Error, KeyUsage};
 
-/// The positions of its certificates among the intermediates that the server sent. The leaf is not
-/// included, nor the trusted authority or anything after it.
+/// A certification path, as indices into the intermediates sent by the server. It excludes the
+/// leaf, the trust anchor and anything beyond the anchor.
 pub(super) type Path = Vec<usize>;
 
-/// What to search in.
+/// The inputs needed to build and verify a certification path.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Search<'a> {
     pub(super) roots: &'a [TrustAnchor<'a>],
@@ -28,7 +28,7 @@ pub(super) struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Verifies `leaf` with all rules of webpki.
+    /// Verifies `leaf` using webpki's standard rules.
     pub(super) fn verify(&self, leaf: &EndEntityCert<'_>) -> Result<Path, Error> {
         let server = KeyUsage::server_auth();
         let path = leaf.verify_for_usage(
@@ -44,8 +44,10 @@ impl Search<'_> {
         Ok(path.intermediate_certificates().filter_map(place).collect())
     }
 
-    /// Verifies `leaf` although it is an authority. webpki gets a copy that is not one, and the
-    /// signature is verified for the original.
+    /// Verifies a `leaf` that has the CA flag set.
+    ///
+    /// webpki is given a copy with the flag cleared, while the signature is checked against the
+    /// original.
     pub(super) fn verify_authority(&self, leaf: &CertificateDer<'_>) -> Result<Path, Error> {
         let copy = certificate::without_authority(leaf).ok_or(Error::CaUsedAsEndEntity)?;
         let (shown, signed) = (certificate::signed_part(&copy), certificate::signed_part(leaf));
@@ -61,7 +63,7 @@ impl Search<'_> {
     }
 }
 
-/// Verifies a signature over `signed` when webpki asks for one over `shown`.
+/// Verifies a signature over `original` whenever webpki asks to verify one over `modified`.
 #[derive(Debug)]
 struct Instead<'a> {
     inner: &'a dyn SignatureVerificationAlgorithm,
@@ -89,7 +91,7 @@ impl SignatureVerificationAlgorithm for Instead<'_> {
     }
 }
 
-/// Converts an error of webpki to one of rustls, which chooses the alert by it.
+/// Converts a webpki error to a rustls error, which determines the alert sent to the server.
 pub(super) fn told(error: Error) -> E {
     match error {
         Error::BadDer | Error::BadDerTime | Error::TrailingData(_) => E::BadEncoding,

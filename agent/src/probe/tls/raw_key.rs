@@ -1,8 +1,8 @@
-//! Verifies the signature of a handshake if webpki cannot read the certificate.
+//! Verifies handshake signatures for certificates that webpki can't parse.
 //!
-//! webpki only reads X.509 version 3 without unknown critical extensions. If nothing is verified,
-//! or the monitor names the certificate, it is enough that the certificate has the key of the
-//! signature.
+//! webpki only accepts X.509 v3 certificates without unknown critical extensions. If verification
+//! is disabled or the monitor explicitly trusts the certificate, only the certificate's public key
+//! is needed to check the signature.
 
 use super::certificate;
 use rustls::client::danger::HandshakeSignatureValid;
@@ -11,7 +11,7 @@ use rustls::{CertificateError, DigitallySignedStruct, Error};
 use rustls_pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
 use webpki::RawPublicKeyEntity;
 
-/// Whether `error` means that webpki could not read the certificate.
+/// Returns `true` if `error` means that webpki couldn't parse the certificate.
 pub(super) fn is_unreadable(error: &Error) -> bool {
     use CertificateError as E;
     matches!(error, Error::InvalidCertificate(E::BadEncoding | E::Other(_)))
@@ -25,7 +25,7 @@ pub(super) fn verify_tls12_signature(
 ) -> Result<HandshakeSignatureValid, Error> {
     let key = key(leaf)?;
     let key = RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
-    // In TLS 1.2 a scheme does not determine the curve, so the algorithm must fit the key.
+    // A TLS 1.2 scheme doesn't fix the curve, so try its algorithms until one matches the key.
     let fitting = algorithms.mapping.iter().filter(|(scheme, _)| *scheme == dss.scheme);
     for algorithm in fitting.flat_map(|(_, algorithms)| *algorithms) {
         match key.verify_signature(*algorithm, message, dss.signature()) {

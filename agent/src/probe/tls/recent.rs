@@ -1,7 +1,7 @@
-//! Remembers the facts of recent certificate chains.
+//! A cache of recently parsed certificate chains.
 //!
-//! Servers send the same certificates in every handshake. They are verified each time, but their
-//! facts are only read again if a byte has changed.
+//! Servers send the same certificates in every handshake. Chains are verified every time, but their
+//! details are only extracted again if their bytes change.
 
 use super::facts::Sent;
 use crate::probe::limits;
@@ -10,12 +10,12 @@ use rustls_pki_types::CertificateDer;
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
-/// One place for each chain. The end of the leaf's signature chooses it, and chains with the same
-/// place replace each other.
+/// A direct-mapped cache of parsed chains, indexed by the last bytes of the leaf's signature.
+/// Chains that map to the same slot evict each other.
 pub(super) struct Recent(Mutex<Vec<Option<Known>>>);
 
 struct Known {
-    /// The bytes of the leaf and all other certificates.
+    /// The concatenated DER of the leaf and intermediate certificates.
     bytes: Box<[u8]>,
     lengths: Box<[usize]>,
     sent: Sent,
@@ -34,14 +34,14 @@ impl fmt::Debug for Recent {
 }
 
 impl Recent {
-    /// Returns what [`Sent::read`] and [`Sent::facts`] return.
+    /// A cached equivalent of [`ChainInfo::parse`] followed by [`ChainInfo::facts`].
     pub(super) fn facts(
         &self,
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         path: Option<&[usize]>,
     ) -> Option<TlsFacts> {
-        // No code panics while it holds the lock.
+        // Ignore poisoning, because nothing panics while holding this lock.
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let end = leaf.last_chunk::<8>().map_or(0, |end| u64::from_le_bytes(*end));
         let place = usize::try_from(end % limits::TLS_CHAINS as u64).unwrap_or(0);
@@ -49,6 +49,7 @@ impl Recent {
         if let Some(known) = place.as_ref().filter(|known| known.is(leaf, intermediates)) {
             return Some(known.sent.facts(path));
         }
+
         let sent = Sent::read(leaf, intermediates)?;
         let facts = sent.facts(path);
         *place = Known::new(leaf, intermediates, sent);
@@ -57,7 +58,7 @@ impl Recent {
 }
 
 impl Known {
-    /// Returns `None` if the chain needs too much memory.
+    /// Creates an entry, or returns `None` if the chain is too large to cache.
     fn new(
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
@@ -99,7 +100,7 @@ mod tests {
         let recent = Recent::default();
         let certificates: Vec<_> =
             ["a.test", "b.test", "c.test"].map(certificate).into_iter().collect();
-        // More than once around, and with everything that comes with the leaf.
+        // Make several passes, combining each leaf with different intermediates.
         for _ in 0..3 {
             for leaf in &certificates {
                 for others in [&certificates[..], &certificates[1..], &[]] {
@@ -123,17 +124,20 @@ mod tests {
         assert!(known.is(&leaf, &chain));
         assert!(!known.is(&leaf, &chain[..1]));
         assert!(!known.is(&leaf, &[other.clone(), leaf.clone()]));
+
         for at in 0..other.len() {
             let mut bytes = other.to_vec();
             bytes[at] ^= 1;
             assert!(!known.is(&leaf, &[leaf.clone(), bytes.into()]), "{at}");
         }
-        // The same bytes, cut elsewhere.
+
+        // The same bytes with different certificate boundaries must not match.
         let (head, tail) = other.split_at(10);
         let (head, tail) = (CertificateDer::from(head), CertificateDer::from(tail));
         let known =
             Known::new(&leaf, std::slice::from_ref(&other), sent.clone()).expect("small enough");
         assert!(!known.is(&leaf, &[head, tail]));
+
         let endless = vec![leaf.clone(); limits::TLS_CHAIN_BYTES / leaf.len() + 1];
         assert!(Known::new(&leaf, &endless, sent).is_none());
     }

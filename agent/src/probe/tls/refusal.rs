@@ -1,4 +1,5 @@
-//! Explains refused certificates. Each reason stands for something that an operator can do.
+//! Explains why a certificate was rejected. Each failure reason corresponds to an action that an
+//! operator can take.
 
 use super::certificate::{self, weakness};
 use crate::probe::failure::Failure;
@@ -9,11 +10,11 @@ use rustls_pki_types::{CertificateDer, UnixTime};
 use webpki::{EndEntityCert, Error as W};
 use x509_parser::certificate::X509Certificate;
 
-/// What an operator can do if an authority is not trusted.
+/// Advice appended to failure messages about an untrusted CA.
 const TO_TRUST: &str = "; to trust it, set tls.ca or add it to the agent's host";
 
-/// A refused certificate. `says` ends a sentence that begins with "the certificate of" and the
-/// host.
+/// The reason a certificate was rejected. `description` completes the sentence "the certificate of
+/// `<host>` …".
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Refusal {
     verdict: Verdict,
@@ -23,8 +24,7 @@ pub(super) struct Refusal {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Verdict {
     Target(Reason),
-    /// This agent does not support the algorithm. That may be right for the monitor's own
-    /// authority.
+    /// The agent doesn't support the signature algorithm, which may be legitimate for a private CA.
     Unknown,
 }
 
@@ -33,8 +33,10 @@ impl Refusal {
         Self { verdict: Verdict::Target(reason), says: says.into() }
     }
 
-    /// Public authorities use only algorithms that this agent supports. So a certificate with
-    /// another one is the target's failure, unless the monitor has its `own_authority`.
+    /// Creates the rejection for an unsupported signature algorithm.
+    ///
+    /// The agent supports every algorithm that public CAs use, so this is a target failure unless
+    /// the chain comes from a private CA.
     fn unknown_algorithm(own_authority: bool) -> Self {
         if !own_authority {
             let says = "uses a signature algorithm that no public authority signs with";
@@ -44,13 +46,13 @@ impl Refusal {
         Self { verdict: Verdict::Unknown, says: says.to_owned() }
     }
 
-    /// The leaf is not among the pins.
+    /// Creates the rejection for a leaf that matches none of the monitor's pins.
     pub(super) fn of_pin() -> Self {
         Self::target(Reason::TlsPin, "is none of those that the monitor pins")
     }
 
-    /// The server's signature in the handshake is invalid. `own_authority` means that a private
-    /// authority signed the chain.
+    /// Creates the rejection for an invalid handshake signature. `is_private_ca` indicates that a
+    /// private CA signed the chain.
     pub(super) fn of_signature(leaf: &CertificateDer<'_>, why: &E, own_authority: bool) -> Self {
         let weak = certificate::parse(leaf).and_then(|leaf| weakness(&leaf, true));
         match (weak, why) {
@@ -63,8 +65,8 @@ impl Refusal {
         }
     }
 
-    /// The chain was refused because of `why`. For `own_authority` see
-    /// [`of_signature`](Self::of_signature).
+    /// Creates the rejection for a chain that failed verification. `is_private_ca` indicates that a
+    /// private CA signed the chain.
     pub(super) fn of_chain(
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
@@ -89,13 +91,14 @@ impl Refusal {
             }
             E::Revoked => Self::target(Reason::TlsRevoked, "was revoked"),
             E::UnknownIssuer => chain.end(),
-            // webpki stopped at this rule. A self-signed certificate that is not trusted matters
-            // more.
+            // webpki stopped at some other violation, but it is more useful to report that the
+            // certificate is self-signed and untrusted.
             E::Other(_) if chain.is_self_signed() => chain.end(),
             why if is_unsupported(why) => {
                 chain.weak().unwrap_or_else(|| Self::unknown_algorithm(own_authority))
             }
-            // Otherwise an authority has a new key under its old name.
+            // Unless the chain is weak, a bad signature means that a CA has changed its key but
+            // kept its name.
             E::BadSignature => chain.weak().unwrap_or_else(|| {
                 Self::target(Reason::TlsUnknownIssuer, "is not signed by the authority it names")
             }),
@@ -120,7 +123,7 @@ impl Refusal {
     }
 }
 
-/// Whether `why` means that the algorithm is not supported.
+/// Returns `true` if `error` indicates an unsupported signature algorithm.
 fn is_unsupported(why: &E) -> bool {
     matches!(
         why,
@@ -129,7 +132,7 @@ fn is_unsupported(why: &E) -> bool {
     )
 }
 
-/// The certificates that the server sent, as far as each one names the next.
+/// The server's certificates, ordered from the leaf by following issuer names.
 pub(super) struct Chain<'a>(Vec<X509Certificate<'a>>);
 
 impl<'a> Chain<'a> {
@@ -143,8 +146,10 @@ impl<'a> Chain<'a> {
             .take(limits::CHAIN_CERTIFICATES)
             .filter_map(certificate::parse)
             .collect();
+
         let mut chain = vec![leaf];
-        // Servers send chains in any order, and with unrelated certificates.
+        // Search for each issuer, because servers may send certificates out of order or include
+        // unrelated ones.
         while let Some(last) = chain.last()
             && !certificate::is_self_signed(last)
             && let Some(next) = issuer_of(last, &rest)
@@ -154,7 +159,7 @@ impl<'a> Chain<'a> {
         Self(chain)
     }
 
-    /// The leaf. `None` if it could not be read.
+    /// Returns the leaf certificate, or `None` if it couldn't be parsed.
     pub(super) fn leaf(&self) -> Option<&X509Certificate<'a>> {
         self.0.first()
     }
@@ -163,7 +168,7 @@ impl<'a> Chain<'a> {
         self.0.iter().min_by_key(|one| certificate::expires_s(one))
     }
 
-    /// Whether the last certificate names one of `authorities` as its issuer.
+    /// Returns `true` if the last certificate's issuer is one of `ca_subjects`.
     pub(super) fn leads_to(&self, authorities: &[Vec<u8>]) -> bool {
         let issuer = self.0.last().map(|last| last.issuer().as_raw());
         issuer.is_some_and(|issuer| authorities.iter().any(|name| name == issuer))
@@ -173,22 +178,22 @@ impl<'a> Chain<'a> {
         self.leaf().is_some_and(certificate::is_self_signed)
     }
 
-    /// The name of the first certificate for which `bad` is true. `None` if that is the leaf, or if
-    /// there is none.
+    /// Returns the subject of the first certificate that matches `predicate`, or `None` if that is
+    /// the leaf or nothing matches.
     fn beyond_leaf(&self, bad: impl Fn(&X509Certificate<'_>) -> bool) -> Option<String> {
         let at = self.0.iter().position(bad).filter(|at| *at > 0)?;
         Some(certificate::subject(&self.0[at]))
     }
 
-    /// The refusal if no trusted authority signed the end of the chain.
+    /// Explains a chain that doesn't end at a trusted CA.
     fn end(&self) -> Refusal {
         let Some(last) = self.0.last() else {
             return Refusal::target(Reason::TlsHandshake, "cannot be read");
         };
         if !certificate::is_self_signed(last) {
             let issuer = certificate::name(last.issuer());
-            // If there is only a leaf, an intermediate is missing almost always. Otherwise the
-            // chain is complete, because servers do not send the root.
+            // A lone leaf almost always means that an intermediate is missing. A longer chain is
+            // assumed to be complete, because servers don't send the root.
             let (reason, whom) = match self.0.len() {
                 1 => (
                     Reason::TlsIncompleteChain,
@@ -198,15 +203,17 @@ impl<'a> Chain<'a> {
             };
             return Refusal::target(reason, format!("leads to {issuer:?}, {whom}{TO_TRUST}"));
         }
+
         if self.0.len() == 1 {
             return Refusal::target(Reason::TlsSelfSigned, format!("is self-signed{TO_TRUST}"));
         }
+
         let root = certificate::subject(last);
         let says = format!("leads to {root:?}, a root that is not trusted{TO_TRUST}");
         Refusal::target(Reason::TlsUnknownIssuer, says)
     }
 
-    /// The refusal if the chain breaks the rule `why`.
+    /// Explains a chain that violates one of webpki's rules.
     fn broken(&self, why: &W) -> Refusal {
         let says = match why {
             W::CertDistrusted => "depends on a key that nobody trusts any more",
@@ -233,7 +240,7 @@ impl<'a> Chain<'a> {
         Refusal::target(Reason::TlsHandshake, says)
     }
 
-    /// The refusal if webpki cannot read one of the certificates.
+    /// Explains a chain containing a certificate that webpki can't parse.
     fn unread(&self, why: &W) -> Refusal {
         let unread = |c: &X509Certificate<'_>| {
             EndEntityCert::try_from(&CertificateDer::from(c.as_raw())).err()
@@ -242,7 +249,8 @@ impl<'a> Chain<'a> {
         let badly = "is not written as certificates are (X.509)";
         let Some((at, certificate, why)) = found else {
             return match why {
-                // An unrelated certificate is unreadable, so the real cause is the missing issuer.
+                // The unparseable certificate isn't part of the chain, so the real cause is the
+                // missing issuer.
                 W::UnsupportedCertVersion | W::UnsupportedCriticalExtension => self.end(),
                 _ => {
                     let says = format!("came with one that {badly}, or {badly} itself");
@@ -250,6 +258,7 @@ impl<'a> Chain<'a> {
                 }
             };
         };
+
         let (reason, says) = match why {
             W::UnsupportedCertVersion if at == 0 => {
                 (Reason::TlsWrongHost, "is of X.509 version 1 or 2, which can name no host")
@@ -266,7 +275,7 @@ impl<'a> Chain<'a> {
         Refusal::target(reason, of_whom(other, says))
     }
 
-    /// The refusal if a certificate of the chain is too weak.
+    /// Returns a rejection if any certificate in the chain has a weak key or signature.
     fn weak(&self) -> Option<Refusal> {
         self.0.iter().enumerate().find_map(|(at, c)| {
             let weak = weakness(c, certificate::is_self_signed(c))?;
@@ -280,8 +289,10 @@ fn unusable() -> Refusal {
     Refusal::target(Reason::TlsHandshake, "is not usable")
 }
 
-/// The position of the issuer of `last` in `rest`. If there are several, such as an authority with
-/// two signatures, returns the one that expires last, because clients can use any of them.
+/// Returns the index of the issuer of `child` in `candidates`.
+///
+/// If several match, as with a cross-signed CA, the one that expires last is chosen because clients
+/// can use any of them.
 fn issuer_of(last: &X509Certificate<'_>, rest: &[X509Certificate<'_>]) -> Option<usize> {
     let named =
         |(_, c): &(usize, &X509Certificate<'_>)| c.subject().as_raw() == last.issuer().as_raw();
@@ -289,7 +300,8 @@ fn issuer_of(last: &X509Certificate<'_>, rest: &[X509Certificate<'_>]) -> Option
     named.max_by_key(|(_, c)| certificate::expires_s(c)).map(|(at, _)| at)
 }
 
-/// Says `what` about the leaf, or about the certificate `other` that it depends on.
+/// Describes a `problem` with the leaf or, if `issuer` is given, with that certificate in its
+/// chain.
 fn of_whom(other: Option<String>, what: &str) -> String {
     match other {
         Some(other) => format!("depends on that of {other:?}, which {what}"),
@@ -297,7 +309,8 @@ fn of_whom(other: Option<String>, what: &str) -> String {
     }
 }
 
-/// Lists the names of a certificate. rustls writes them as `DnsName("a.test")`.
+/// Describes a hostname mismatch by listing the certificate's names, which rustls formats as
+/// `DnsName("a.test")`.
 fn wrong_host(presented: &[String]) -> String {
     let mut names = presented.iter().map(|name| match name.split_once("(\"") {
         Some((_, rest)) => rest.trim_end_matches("\")"),

@@ -1,5 +1,5 @@
-//! Verifies the certificate of every handshake with the rules of webpki and the monitor's pins.
-//! Reports the result to the handshake's witness.
+//! Verifies server certificates using webpki and the monitor's pins, and reports the result to the
+//! handshake's recorder.
 
 use super::certificate;
 use super::options::TlsOptionsError;
@@ -19,27 +19,27 @@ use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use webpki::{EndEntityCert, Error as W};
 
-/// Which certificates to trust.
+/// The set of certificates that a client trusts.
 #[derive(Debug)]
 pub(super) struct Trust {
-    /// `None` trusts everybody who has the key of the presented certificate.
+    /// The trusted roots, or `None` to accept any server that holds its certificate's private key.
     roots: Option<RootCertStore>,
-    /// Certificates in the section `tls`. A server may present one of them as its own, such as a
-    /// self-signed one.
+    /// Certificates from the monitor's `tls` section. A server may present one of these as its
+    /// leaf, for example if it is self-signed.
     named: Vec<CertificateDer<'static>>,
-    /// The names (DER) of the authorities that this host adds to the public ones.
+    /// DER-encoded subjects of the CAs that the host trusts in addition to the public roots.
     authorities: Vec<Vec<u8>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Trust {
-    /// The authorities that this agent trusts.
+    /// Creates a store with the agent's default roots.
     pub(super) fn of_agent(provider: &CryptoProvider, roots: &Roots) -> Self {
         let authorities = roots.added().iter().filter_map(certificate::subject_der).collect();
         Self { authorities, ..Self::of(provider, Some(roots.store().clone()), Vec::new()) }
     }
 
-    /// Only the certificates in `pem`.
+    /// Creates a store that trusts only the certificates in `pem`.
     pub(super) fn private(provider: &CryptoProvider, pem: &[u8]) -> Result<Self, TlsOptionsError> {
         let named = hyperverge_trust::certificates(pem).ok_or(TlsOptionsError::Ca)?;
         let mut roots = RootCertStore::empty();
@@ -49,7 +49,7 @@ impl Trust {
         Ok(Self::of(provider, Some(roots), named))
     }
 
-    /// Trusts everybody.
+    /// Creates a store that accepts any certificate.
     pub(super) fn anybody(provider: &CryptoProvider) -> Self {
         Self::of(provider, None, Vec::new())
     }
@@ -63,15 +63,16 @@ impl Trust {
         Self { roots, named, authorities: Vec::new(), algorithms }
     }
 
-    /// Whether a private authority signed the chain: one of the monitor, or one that this host adds
-    /// to the public ones.
+    /// Returns `true` if the chain comes from a private CA, configured either on the monitor or on
+    /// the host.
     fn is_own(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
         !self.named.is_empty()
             || !self.authorities.is_empty()
                 && Chain::read(leaf, intermediates).leads_to(&self.authorities)
     }
 
-    /// The path to the trusted authority. `None` if everybody is trusted.
+    /// Verifies the chain and returns its path to a trusted CA, or `None` if verification is
+    /// disabled.
     fn verify(
         &self,
         leaf: &CertificateDer<'_>,
@@ -80,14 +81,16 @@ impl Trust {
         now: UnixTime,
     ) -> Result<Option<Path>, E> {
         let Some(roots) = &self.roots else { return Ok(None) };
-        // webpki refuses the certificate of an authority as that of a server, and most self-signed
-        // certificates are authorities. If the monitor names it, it only has to be valid now.
+
+        // webpki rejects CA certificates as leaves, and most self-signed certificates have the CA
+        // flag. So if the monitor explicitly trusts the leaf, accept it as long as it is currently
+        // valid.
         let is_named = || self.named.iter().any(|named| named == leaf);
         let parsed = match EndEntityCert::try_from(leaf) {
             Err(W::UnsupportedCertVersion) if is_named() => {
                 certificate::verify_time(leaf, now)?;
-                // The certificate is the expected one, but its version of X.509 cannot contain a
-                // host name.
+                // The certificate is trusted, but its X.509 version has no way to specify a host
+                // name.
                 let (expected, presented) = (name.to_owned(), Vec::new());
                 return Err(E::NotValidForNameContext { expected, presented });
             }
@@ -96,6 +99,7 @@ impl Trust {
             }
             parsed => parsed.map_err(path::told)?,
         };
+
         let algorithms = self.algorithms.all;
         let search = Search { roots: &roots.roots, intermediates, now, algorithms };
         let path = match search.verify(&parsed) {
@@ -106,16 +110,17 @@ impl Trust {
             Err(W::CaUsedAsEndEntity) => search.verify_authority(leaf).map_err(path::told)?,
             verified => verified.map_err(path::told)?,
         };
+
         parsed.verify_is_valid_for_subject_name(name).map_err(path::told)?;
         Ok(Some(path))
     }
 }
 
-/// The rules for the certificates of one group of monitors.
+/// Certificate verification settings shared by monitors with equal TLS options.
 #[derive(Debug)]
 pub(super) struct Rules {
     trust: Arc<Trust>,
-    /// SHA-256 of the accepted leaf certificates. Empty without pins.
+    /// SHA-256 fingerprints of the accepted leaf certificates. Empty if pinning is disabled.
     pins: Vec<[u8; 32]>,
     recent: Arc<Recent>,
 }
@@ -130,7 +135,7 @@ impl Rules {
     }
 }
 
-/// Verifies one handshake.
+/// The certificate verifier for a single handshake.
 #[derive(Debug)]
 pub(super) struct Verifier {
     rules: Arc<Rules>,
@@ -150,7 +155,7 @@ impl Verifier {
         }
     }
 
-    /// Explains an invalid signature, for which a key that is too short may be the cause.
+    /// Records why a handshake signature was rejected, for example because the key is too short.
     fn signature(
         &self,
         leaf: &CertificateDer<'_>,
@@ -177,6 +182,7 @@ impl ServerCertVerifier for Verifier {
         let verified = self.rules.trust.verify(leaf, intermediates, name, now);
         let path = verified.as_ref().ok().and_then(Option::as_deref);
         self.witness.certificate(self.rules.recent.facts(leaf, intermediates, path));
+
         if let Err(why) = verified {
             let own = self.rules.trust.is_own(leaf, intermediates);
             return self.refuse(Refusal::of_chain(leaf, intermediates, &why, now, own), why);

@@ -1,4 +1,4 @@
-//! Remembers what happened in one handshake, also if it failed.
+//! Records the details of a handshake, so that they are available even if it fails.
 
 use super::refusal::Refusal;
 use hyperverge_protocol::outcome::TlsFacts;
@@ -7,8 +7,10 @@ use rustls::client::ResolvesClientCert;
 use rustls::sign::CertifiedKey;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The notes about one handshake. rustls owns the verifier and only returns a simple error, and
-/// QUIC only a text. So the verifier notes the details here.
+/// Collects details from the certificate verifier during one handshake.
+///
+/// This side channel is needed because rustls owns the verifier and returns only a generic error,
+/// which QUIC reduces to a string.
 #[derive(Debug, Default)]
 pub struct Witness(Mutex<Seen>);
 
@@ -23,14 +25,14 @@ struct Seen {
 }
 
 impl Witness {
-    /// The server has sent its certificate.
+    /// Records that the server sent its certificate.
     pub(super) fn certificate(&self, facts: Option<TlsFacts>) {
         let mut seen = self.lock();
         seen.certificate = true;
         seen.facts = facts;
     }
 
-    /// The client has refused the certificate.
+    /// Records that the server's certificate was rejected.
     pub(super) fn refuse(&self, refusal: Refusal) {
         self.lock().refusal = Some(refusal);
     }
@@ -43,18 +45,18 @@ impl Witness {
         self.lock().is_refusal_deferred
     }
 
-    /// Whether the server has sent a certificate.
+    /// Returns `true` if the server has sent a certificate.
     pub(super) fn showed_certificate(&self) -> bool {
         self.lock().certificate
     }
 
-    /// Whether the server asked for a client certificate.
+    /// Returns `true` if the server requested a client certificate.
     pub fn asked(&self) -> bool {
         self.lock().asked
     }
 
-    /// Takes the certificate's facts. Version and cipher are missing, because only the connection
-    /// has them.
+    /// Takes the certificate details. These exclude the TLS version and cipher, which only the
+    /// connection knows.
     pub fn take_facts(&self) -> Option<TlsFacts> {
         self.lock().facts.take()
     }
@@ -64,12 +66,12 @@ impl Witness {
     }
 
     fn lock(&self) -> MutexGuard<'_, Seen> {
-        // Each field is written separately, so a panic leaves them valid.
+        // Ignore poisoning: the fields are independent, so a panic leaves them valid.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Provides the client certificate of `inner`, and notes that the server asked for it.
+/// Wraps a client certificate resolver to record whether the server requested a certificate.
 #[derive(Debug)]
 pub(super) struct Asked {
     inner: Arc<dyn ResolvesClientCert>,

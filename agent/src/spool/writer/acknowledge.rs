@@ -1,4 +1,4 @@
-//! Releases a batch that the control plane has stored.
+//! Releases batches that the control plane has acknowledged.
 
 use super::Writer;
 use crate::spool::Acknowledged;
@@ -15,6 +15,7 @@ impl Writer {
         if let Some(bytes) = self.cache.remove(&(ack.lane, ack.number)) {
             self.cache_bytes -= bytes.len();
         }
+
         let Some(sealed) = self.spool.handle_acknowledged(ack.lane, ack.number) else { return };
         self.metrics.spool.batches_acknowledged_total.with_label_values(&[ack.lane.as_str()]).inc();
         self.metrics.spool.results_refused_total.inc_by(u64::from(ack.refused));
@@ -31,12 +32,14 @@ impl Writer {
                 "batch acknowledged"
             );
         }
+
         self.delete_acknowledged();
         self.publish();
     }
 }
 
-/// The slots of a batch as JSON: `[[monitor, revision, slot], …]`. Confirmation checks have none.
+/// Formats a batch's slots as JSON (`[[monitor, revision, slot], …]`), skipping confirmation
+/// checks.
 fn slots_of(envelope: Option<&Bytes>) -> String {
     let batch = envelope.and_then(recover::batch_of).unwrap_or_default();
     let slots: Vec<_> = batch

@@ -1,4 +1,4 @@
-//! The spool's thread. Only it writes segments and knows the index.
+//! The spool's writer thread, which has exclusive access to the segment files and the index.
 
 mod acknowledge;
 mod reconcile;
@@ -25,7 +25,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// Commands to the thread.
+/// A command sent to the writer thread.
 #[derive(Debug)]
 pub(super) enum Command {
     Seal(SealRequest, oneshot::Sender<SealReport>),
@@ -58,7 +58,7 @@ pub(super) struct Writer {
     metrics: Arc<Metrics>,
 }
 
-/// What a writer needs besides the recovered data.
+/// The configuration and shared state needed to create a writer.
 pub(super) struct Surroundings {
     pub(super) dir: PathBuf,
     pub(super) key: AgentKey,
@@ -90,13 +90,13 @@ impl Writer {
         writer
     }
 
-    /// Works until it is stopped.
+    /// Processes commands until the writer is shut down.
     pub(super) fn run(mut self, mut commands: mpsc::Receiver<Command>) {
         while let Some(command) = commands.blocking_recv() {
             match command {
                 Command::Seal(request, reply) => {
                     let report = self.seal(request);
-                    // The receiver is gone only when the agent stops.
+                    // Sending fails only when the agent is shutting down.
                     let _gone = reply.send(report);
                 }
                 Command::Acknowledged(acknowledged) => self.acknowledged(acknowledged),
@@ -112,6 +112,7 @@ impl Writer {
                     return;
                 }
             }
+
             if crate::clock::boot_ms() - self.meta_saved_ms >= limits::SPOOL_META_EVERY_MS {
                 self.save_meta();
             }
@@ -126,6 +127,7 @@ impl Writer {
             *numbers = Numbers { live, backlog };
             changed
         });
+
         self.metrics.spool.bytes.set(i64::try_from(self.spool.bytes()).unwrap_or(i64::MAX));
         for lane in Lane::ALL {
             let waiting = self.spool.waiting_count(lane) as i64;
@@ -142,8 +144,9 @@ impl Writer {
     fn try_save_meta(&mut self) -> io::Result<()> {
         self.meta_saved_ms = crate::clock::boot_ms();
         if !self.numbers_known {
-            return Ok(()); // unknown numbers must not be stored
+            return Ok(()); // Saving would make unverified numbers look valid.
         }
+
         let lane = |lane| LaneMeta {
             next: self.spool.next_number(lane),
             acknowledged_below: self.spool.acknowledged_below(lane),

@@ -1,4 +1,4 @@
-//! Brings the numbers of the lanes in line with those that the control plane expects.
+//! Aligns each lane's sequence numbers with those the control plane expects.
 
 use super::Writer;
 use crate::spool::Reconciliation;
@@ -31,6 +31,7 @@ impl Writer {
                 }
             }
         }
+
         if live.is_some() && backlog.is_some() && !self.numbers_known {
             self.numbers_known = true;
             self.save_meta();
@@ -39,13 +40,14 @@ impl Writer {
         outcome
     }
 
-    /// Seals empty batches in place of lost ones that the control plane has not stored. Otherwise
-    /// the lane could not continue.
+    /// Seals empty batches to replace batches that were lost before being acknowledged, so that the
+    /// gap doesn't block the lane.
     fn fill(&mut self, lane: Lane, first: u64, last: u64, outcome: &mut Reconciliation) {
         warn!(
             lane = lane.as_str(),
             first, last, "batches were lost on disk; their numbers are filled"
         );
+
         let before = self.current.as_ref().map(|current| (current.id, current.bytes));
         let mut sealed = Vec::new();
         for number in first..=last {
@@ -57,6 +59,7 @@ impl Writer {
                 }
             }
         }
+
         if self.sync().is_err() {
             self.take_back(before, &mut sealed);
         }

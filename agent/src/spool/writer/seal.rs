@@ -1,9 +1,11 @@
-//! Seals batches.
+//! Seals batches, which must happen before they can be sent.
 //!
-//! To seal a batch is to number it, sign it, append it and call `fdatasync`. Only then may it be
-//! sent. Several drafts share one sync. If a write fails, the segment is cut back, and the slots
-//! are reported as missed. If that fails too, the spool seals nothing until a restart: the bytes on
-//! disk are unknown, and their numbers must not be used again.
+//! Sealing a batch means numbering it, signing it, appending it to a segment and calling
+//! `fdatasync`. Several drafts share one sync.
+//!
+//! If a write fails, the segment is truncated and the slots are reported as missed. If truncation
+//! also fails, nothing more is sealed until a restart, because the file's contents are unknown and
+//! their sequence numbers must not be reused.
 
 use super::Writer;
 use crate::limits;
@@ -29,14 +31,17 @@ impl Writer {
         let mut sealed = Vec::new();
         let before = self.current.as_ref().map(|current| (current.id, current.bytes));
         let mut given_up = false;
+
         for mut draft in request.drafts {
-            // `complete_through` covers all drafts of the request, and one of them is not sealed.
+            // `complete_through_ms` covers every draft in the request, so it no longer holds once a
+            // draft is dropped.
             if given_up {
                 draft.complete_through_ms = None;
             }
             if draft.is_empty() {
                 continue;
             }
+
             let bytes = (draft.bytes() + BATCH_HEAD_BYTES) as u64;
             let admission = self.admit(bytes, request.now_ms);
             if admission == Admission::Nothing {
@@ -44,6 +49,7 @@ impl Writer {
                 self.give_up(draft, &mut report);
                 continue;
             }
+
             let (mut draft, folded) = thinned(draft, admission);
             self.metrics
                 .spool
@@ -59,6 +65,7 @@ impl Writer {
                 }
             }
         }
+
         if sealed.is_empty() {
             return report;
         }
@@ -80,7 +87,7 @@ impl Writer {
         self.spool.admit(bytes, now_ms.unwrap_or(0))
     }
 
-    /// Numbers, signs and writes one batch. The caller syncs it.
+    /// Numbers, signs and writes one batch. The caller must sync the segment.
     pub(super) fn append(
         &mut self,
         draft: &mut Draft,
@@ -116,9 +123,9 @@ impl Writer {
             redacted: true,
         };
         let payload = batch.encode_to_vec();
-        // The draft keeps its rows, because they are reported as missed if the disk does not accept
-        // them.
+        // Return the rows to the draft, so that they can be reported as missed if the write fails.
         draft.rows = std::mem::take(&mut batch.rows);
+
         let envelope = envelope::seal(Purpose::ResultBatch, payload.into(), &self.key.signing);
         let envelope = Bytes::from(envelope.encode_to_vec());
         let due = draft.rows.iter().map(|row| row.due_us / 1_000).max();
@@ -131,11 +138,12 @@ impl Writer {
             complete_through_ms: draft.complete_through_ms,
             envelope: envelope.clone(),
         };
+
         let bytes = record.encode();
         let (segment, offset) = self.write(&bytes)?;
         let place = recover::place(&record, segment, offset, bytes.len() as u64);
-        // The next draft of this request needs the next number. Nobody else sees the batch before
-        // the sync.
+        // Index the batch now so that the next draft gets the next number. Other threads can't see
+        // the batch until after the sync.
         self.spool.handle_sealed(place, false);
         Ok((place, envelope))
     }
@@ -151,7 +159,7 @@ impl Writer {
         }
     }
 
-    /// Reports the slots of a draft as missed, because the disk does not accept it.
+    /// Drops a draft that can't be persisted, and reports its slots as missed.
     fn give_up(&self, draft: Draft, report: &mut SealReport) {
         let mut gaps = Vec::new();
         let lost = draft.rows.len();
@@ -162,6 +170,7 @@ impl Writer {
             let kind = if is_success { FOLDED_SUCCESS } else { FOLDED_FAILURE };
             self.metrics.spool.results_folded_total.with_label_values(&[kind]).inc();
         }
+
         warn!(rows = lost, "the spool accepts no more batches; results are dropped");
         if !undated {
             report.missed.extend(gaps);
@@ -170,10 +179,11 @@ impl Writer {
     }
 }
 
-/// The most bytes of a batch and its record, besides the draft.
+/// Upper bound on the size that the batch and record headers add to a draft.
 const BATCH_HEAD_BYTES: usize = 512;
 
-/// Replaces plain successes of a draft by gap records if `admission` demands it.
+/// Replaces a draft's routine successes with gap records if `admission` requires it. Also returns
+/// the number of rows replaced.
 fn thinned(mut draft: Draft, admission: Admission) -> (Draft, u64) {
     if admission == Admission::Whole || draft.undated {
         return (draft, 0);
@@ -182,7 +192,9 @@ fn thinned(mut draft: Draft, admission: Admission) -> (Draft, u64) {
     draft.rows = fold(draft.rows, admission, &mut gaps);
     let folded = gaps.len() as u64;
     let mut ranges = MissedRanges::default();
-    gaps.into_iter().for_each(|gap| ranges.add(gap));
+    for gap in gaps {
+        ranges.add(gap);
+    }
     draft.missed.extend(ranges.take(usize::MAX));
     (draft, folded)
 }

@@ -22,6 +22,7 @@ impl Writer {
         if full {
             self.next_segment()?;
         }
+
         let current = self.current.as_mut().ok_or(io::ErrorKind::NotFound)?;
         let offset = current.bytes;
         if let Err(error) = current.file.write_all(bytes) {
@@ -33,21 +34,24 @@ impl Writer {
         Ok((current.id, offset))
     }
 
-    /// Closes the current segment and begins the next. The meta file names the new one first, so
-    /// that its loss would be noticed.
+    /// Closes the active segment and starts a new one. The new ID is saved to `meta.json` first, so
+    /// that loss of the segment can be detected.
     fn next_segment(&mut self) -> io::Result<()> {
         if let Some(current) = &self.current {
             current.file.sync_data()?;
         }
+
         let id = self.last_segment + 1;
         self.last_segment = id;
         self.try_save_meta()?;
+
         let path = segment_path(&self.dir, id);
         let mut file =
             OpenOptions::new().create_new(true).append(true).read(true).mode(0o600).open(&path)?;
         file.write_all(record::FILE_HEAD)?;
         file.sync_all()?;
         crate::durable::sync_parent(&path)?;
+
         let bytes = record::FILE_HEAD.len() as u64;
         self.spool.handle_segment(id, bytes);
         self.current = Some(Current { id, file, bytes });
@@ -62,8 +66,11 @@ impl Writer {
         }
     }
 
-    /// Removes the batches that a failed sync leaves in doubt, and returns their drafts. Those of
-    /// earlier segments stay in `sealed`, because a segment is synced before the next one begins.
+    /// Rolls back the batches that may not be durable after a failed sync, and returns their
+    /// drafts.
+    ///
+    /// Batches in earlier segments remain in `sealed`, because each segment is synced before the
+    /// next is created.
     pub(super) fn take_back(
         &mut self,
         before: Option<(u64, u64)>,
@@ -79,8 +86,8 @@ impl Writer {
         unwritten.collect()
     }
 
-    /// Removes from the current segment what was appended since `before`. If that fails, the spool
-    /// stops sealing.
+    /// Truncates the active segment to `checkpoint`. If that fails, the spool stops sealing
+    /// batches.
     fn cut_back(&mut self, before: Option<(u64, u64)>) {
         let Some(current) = self.current.as_mut() else { return };
         let keep = match before {
@@ -100,7 +107,7 @@ impl Writer {
     pub(super) fn delete_acknowledged(&mut self) {
         let mut saved = false;
         while let Some(id) = self.spool.poll_deletable() {
-            // The meta file must have the numbers before their segment is deleted.
+            // Persist the sequence numbers before deleting the segment that contains them.
             if !std::mem::replace(&mut saved, true) {
                 self.save_meta();
             }
@@ -110,12 +117,13 @@ impl Writer {
         }
     }
 
-    /// Returns the envelope of a batch. If it cannot be read, the batch is dropped, and its number
-    /// is filled when the control plane asks for it.
+    /// Returns a batch's envelope. An unreadable batch is dropped, and replaced with an empty batch
+    /// when the control plane requests it.
     pub(super) fn read(&mut self, lane: Lane, number: u64) -> Option<Bytes> {
         if let Some(envelope) = self.cache.get(&(lane, number)) {
             return Some(envelope.clone());
         }
+
         let sealed = self.spool.get(lane, number)?;
         let mut bytes = vec![0; usize::try_from(sealed.bytes).ok()?];
         let read = File::open(segment_path(&self.dir, sealed.segment))

@@ -1,4 +1,4 @@
-//! What a failed sync leaves on disk.
+//! Tests for recovery from a failed sync.
 
 use super::*;
 use crate::spool::recover;
@@ -28,6 +28,7 @@ fn failed_sync_across_two_segments_keeps_the_first_and_seals_on() {
     };
     let request = || SealRequest { drafts: [draft()].into(), set_version: 1, now_ms: None };
     writer.seal(request());
+
     let before = writer.current.as_ref().map(|current| (current.id, current.bytes));
     let append = |_| {
         let (place, envelope) = writer.append(&mut draft(), 1, None).unwrap();
@@ -35,6 +36,7 @@ fn failed_sync_across_two_segments_keeps_the_first_and_seals_on() {
     };
     let mut sealed: Vec<_> = (0..5).map(append).collect();
     assert_eq!((writer.take_back(before, &mut sealed).len(), sealed.len()), (2, 3));
+
     assert!(writer.seal(request()).missed.is_empty());
     let recovered = recover::recover(&dir, ROOMY).unwrap();
     assert_eq!(recovered.spool.waiting(Lane::Backlog).collect::<Vec<_>>(), [1, 2, 3, 4, 5]);

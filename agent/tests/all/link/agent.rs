@@ -1,5 +1,5 @@
-//! The agent under test: in this process with a probe of the test's, or the
-//! real binary, which can be killed.
+//! Runs the agent under test, either in-process with a fake prober or as a real process that can be
+//! killed.
 
 use crate::link::plane::Plane;
 use ed25519_dalek::SigningKey;
@@ -19,13 +19,13 @@ use tokio::process::{Child, Command};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-/// A state directory with an enrolled agent in it.
+/// A temporary state directory and configuration for an agent.
 pub(crate) struct Host {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) config: Config,
 }
 
-/// A probe whose outcome the monitor's name decides.
+/// A prober whose result is determined by the monitor's name.
 pub(crate) struct FakeProber;
 
 impl Prober for FakeProber {
@@ -46,7 +46,7 @@ impl Prober for FakeProber {
     }
 }
 
-/// An agent in this process.
+/// A handle to an agent running in this process.
 pub(crate) struct Running {
     stop: CancellationToken,
     task: JoinHandle<anyhow::Result<()>>,
@@ -60,7 +60,7 @@ impl Host {
         Self { dir, config }
     }
 
-    /// A host that `plane` has enrolled.
+    /// Creates a host whose agent is enrolled with `server`.
     pub(crate) async fn enrolled(plane: &Plane) -> Self {
         let host = Self::new();
         enroll::enroll(&host.config, &plane.token(&plane.link_key)).await.expect("enrolled");
@@ -82,7 +82,7 @@ impl Host {
         Running { stop, task }
     }
 
-    /// Starts the real binary; its log is `agent.log` in the host's directory.
+    /// Spawns the agent binary, logging to `agent.log` in the host's directory.
     pub(crate) fn spawn(&self) -> Child {
         let log = std::fs::File::options()
             .create(true)
@@ -92,12 +92,12 @@ impl Host {
         self.spawn_with(log)
     }
 
-    /// Starts the real binary with this standard error.
+    /// Spawns the agent binary with its stderr redirected to `log`.
     pub(crate) fn spawn_with(&self, log: impl Into<Stdio>) -> Child {
         self.command().stderr(log).spawn().expect("starts")
     }
 
-    /// What starts the real binary.
+    /// Returns a command that runs the agent binary.
     pub(crate) fn command(&self) -> Command {
         let file = self.dir.path().join("agent.toml");
         std::fs::write(&file, toml_of(&self.config)).expect("written");
@@ -110,7 +110,8 @@ impl Host {
         std::fs::read_to_string(self.dir.path().join("agent.log")).unwrap_or_default()
     }
 
-    /// Where the binary that was started last listens.
+    /// Waits until the agent has started `start_count` times, and returns the address it listens
+    /// on.
     pub(crate) async fn listens(&self, starts: usize) -> SocketAddr {
         let address = |log: String| {
             let line =
@@ -121,7 +122,7 @@ impl Host {
         until("the agent listens", async || address(self.log())).await
     }
 
-    /// One answer of the binary's local listener.
+    /// Sends a GET request to the agent's local server and returns the raw response.
     pub(crate) async fn get(&self, address: SocketAddr, path: &str) -> String {
         let Ok(mut stream) = TcpStream::connect(address).await else { return String::new() };
         let request = format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
@@ -133,7 +134,7 @@ impl Host {
     }
 }
 
-/// Asks until there is an answer.
+/// Calls `poll` until it returns a value, panicking after a timeout.
 pub(crate) async fn until<T>(what: &str, ask: impl AsyncFn() -> Option<T>) -> T {
     let asking = async {
         loop {
@@ -149,7 +150,7 @@ pub(crate) async fn until<T>(what: &str, ask: impl AsyncFn() -> Option<T>) -> T 
 }
 
 impl Running {
-    /// Stops it cleanly, within a bound.
+    /// Shuts the agent down gracefully, panicking if that takes too long.
     pub(crate) async fn stop(self) {
         self.stop.cancel();
         let ended = tokio::time::timeout(Duration::from_secs(15), self.task).await;

@@ -1,4 +1,5 @@
-//! Sets are taken only when they are ours, signed and newer.
+//! Tests that the agent only accepts assignment sets that are addressed to it, correctly signed and
+//! newer than its current set.
 
 use crate::link::agent::Host;
 use crate::link::plane::Plane;
@@ -12,9 +13,11 @@ async fn results_of_an_assigned_monitor_arrive_signed_and_complete() {
     let plane = Plane::start();
     let host = Host::enrolled(&plane).await;
     plane.state().greeting = plane.set(&host.key(), 7, vec![good(1), good(2)]);
+
     let running = host.run();
     plane.until("six rows", |state| state.rows().len() >= 6).await;
     running.stop().await;
+
     let state = plane.state();
     assert_eq!(state.wrong, Vec::<String>::new());
     assert_eq!(state.accepted, [7]);
@@ -23,6 +26,7 @@ async fn results_of_an_assigned_monitor_arrive_signed_and_complete() {
     let numbers: Vec<_> = state.batches.keys().filter(|(l, _)| *l == 1).map(|(_, n)| *n).collect();
     assert_eq!(numbers, (1..=numbers.len() as u64).collect::<Vec<_>>());
     assert!(batches.iter().all(|batch| !batch.undated && batch.set_version <= 7));
+
     let through = batches.iter().filter_map(|batch| batch.complete_through_ms).max();
     let through = through.expect("said");
     for assignment in [good(1), good(2)] {
@@ -57,6 +61,7 @@ async fn what_hangs_crashes_or_is_unreadable_stays_alone() {
         from_the_future,
     ];
     plane.state().greeting = plane.set(&host.key(), 1, set);
+
     let running = host.run();
     plane
         .until("rows of all four", |state| {
@@ -66,6 +71,7 @@ async fn what_hangs_crashes_or_is_unreadable_stays_alone() {
         })
         .await;
     running.stop().await;
+
     let state = plane.state();
     let reasons = |id: u128| -> Vec<(i32, String)> {
         let rows = state.rows().into_iter().filter(|((m, _), _)| *m == id);
@@ -98,9 +104,11 @@ async fn a_forged_or_older_set_changes_nothing() {
         tampered,
     ]
     .concat();
+
     let running = host.run();
     plane.until("rows", |state| state.rows().len() >= 3).await;
     running.stop().await;
+
     let state = plane.state();
     assert_eq!(state.accepted, [10]);
     assert!(state.rows().keys().all(|(monitor, _)| *monitor == 1), "{:?}", state.rows().keys());

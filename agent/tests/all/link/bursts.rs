@@ -1,4 +1,4 @@
-//! Confirmation bursts over the link: what is ordered is done, once.
+//! Tests that the agent runs each requested confirmation exactly once.
 
 use crate::link::agent::Host;
 use crate::link::plane::{Plane, burst, now_ms};
@@ -7,7 +7,8 @@ use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::wire::{Assignment, BurstOrder};
 
-/// A monitor of an hour, so that what comes in a test is confirmation.
+/// Returns a monitor with a one-hour interval, so that any result during a test comes from a
+/// confirmation check.
 fn rare(id: u128, name: &str) -> Assignment {
     let spec =
         format!(r#"{{"name": "{name}", "target": "https://example.com/", "interval": "1h"}}"#);
@@ -43,6 +44,7 @@ async fn what_is_ordered_is_looked_at_at_once_and_again() {
         vec![burst(signer, &agent, order(7, 1, 3)), burst(signer, &agent, order(8, 2, 3))],
     ]
     .concat();
+
     let running = host.run();
     plane
         .until("three failures and a success", |state| {
@@ -50,6 +52,7 @@ async fn what_is_ordered_is_looked_at_at_once_and_again() {
         })
         .await;
     running.stop().await;
+
     let state = plane.state();
     assert!(state.hellos[0].capabilities.contains(&"burst:1".to_owned()));
     let failures = state.confirmed(7);
@@ -61,8 +64,9 @@ async fn what_is_ordered_is_looked_at_at_once_and_again() {
             "slot 0 is not ours, yet the newest"
         );
     }
+
     let gaps = failures.windows(2).map(|pair| pair[1].started_us - pair[0].ended_us);
-    // Less a little, by which our idea of the time may move in between.
+    // Allow slightly less than one second, because the clock offset may change between checks.
     assert!(gaps.min() >= Some(900_000));
     let successes: Vec<_> = state.confirmed(8).iter().map(|row| row.burst_index).collect();
     assert_eq!(successes, [1], "one success is enough");
@@ -98,6 +102,7 @@ async fn what_was_not_ordered_here_and_now_does_not_run() {
         ],
     ]
     .concat();
+
     let running = host.run();
     plane.until("the last one", |state| !state.confirmed(9).is_empty()).await;
     running.stop().await;
@@ -115,11 +120,13 @@ async fn an_order_that_comes_again_is_not_done_again() {
     plane.state().greeting = [set.clone(), vec![first.clone(), first.clone()]].concat();
     let running = host.run();
     plane.until("its answer", |state| !state.confirmed(1).is_empty()).await;
+
     plane.state().greeting = vec![first, burst(signer, &agent, order(2, 1, 1))];
     plane.vanish();
     plane.revive();
     plane.until("the answer of another", |state| !state.confirmed(2).is_empty()).await;
     running.stop().await;
+
     for id in [1, 2] {
         assert_eq!(outcomes(&plane, id), [(1, "connect_refused".to_owned())]);
     }
@@ -134,6 +141,7 @@ async fn slots_stay_accounted_for_beside_a_burst() {
     plane.state().greeting =
         [plane.set(&agent, 1, vec![every_second]), vec![burst(signer, &agent, order(1, 1, 4))]]
             .concat();
+
     let running = host.run();
     plane
         .until("the burst and its slots", |state| {
@@ -141,6 +149,7 @@ async fn slots_stay_accounted_for_beside_a_burst() {
         })
         .await;
     running.stop().await;
+
     let state = plane.state();
     let rows: Vec<i64> = state.rows().keys().map(|(_, slot)| *slot).collect();
     let (_, missed) = state.accounted(1);

@@ -1,4 +1,4 @@
-//! A token makes an agent, and only the control plane it names.
+//! Tests that a token enrols an agent only with the control plane that issued it.
 
 use crate::link::agent::Host;
 use crate::link::plane::Plane;
@@ -20,6 +20,7 @@ async fn an_enrolment_proves_the_key_and_keeps_the_pins() {
     assert_eq!(outcome.region, "eu-test");
     let again = enroll::enroll(&host.config, &token).await.expect("a retry is answered the same");
     assert_eq!(again.agent_id, outcome.agent_id);
+
     let id = Sha256::digest(host.key().verifying_key().as_bytes()).to_vec();
     assert_eq!(plane.state().enrolled, [id.clone(), id]);
     let enrolled = identity::load_enrollment(&host.config.state_dir, &host.key().into())
@@ -54,8 +55,8 @@ async fn a_refusal_says_why() {
     assert!(matches!(broken, Err(EnrollError::Token(_))));
 }
 
-/// The layers that the doctor finds fault with, but for the right to ping: that is
-/// the machine's matter, and not every one that runs these tests has it.
+/// Returns the layers that `doctor` reports as failing. The ping permission is ignored, because not
+/// every test machine grants it.
 async fn failing(host: &Host) -> Vec<&'static str> {
     let findings = doctor::examine(&host.config).await;
     findings
@@ -70,15 +71,18 @@ async fn doctor_names_the_layer() {
     let plane = Plane::start();
     let host = Host::new();
     assert_eq!(failing(&host).await, ["key"]);
+
     enroll::enroll(&host.config, &plane.token(&plane.link_key)).await.expect("enrolled");
     plane.state().hello_refusal = Some(RefusalCode::Revoked);
     assert_eq!(failing(&host).await, ["standing"]);
+
     let path = host.config.state_dir.join("enrollment.json");
     let record = std::fs::read_to_string(&path).expect("there");
     let pin = hex::encode(plane.link_key.verifying_key());
     let other = hex::encode(SigningKey::from_bytes(&[99; 32]).verifying_key());
     std::fs::write(&path, record.replace(&pin, &other)).expect("written");
     assert_eq!(failing(&host).await, ["pin"]);
+
     let nowhere = record.replace(&plane.address.to_string(), "no-such-host.invalid:1");
     std::fs::write(&path, nowhere).expect("written");
     assert_eq!(failing(&host).await, ["dns"]);

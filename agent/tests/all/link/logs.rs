@@ -1,4 +1,4 @@
-//! Standard error that fails or hangs neither ends nor blocks the agent.
+//! Tests that a failing or blocked stderr neither crashes nor blocks the agent.
 
 use crate::link::agent::Host;
 use crate::link::plane::Plane;
@@ -8,7 +8,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use std::io::{ErrorKind, PipeReader, PipeWriter, Write};
 use std::process::Stdio;
 
-/// Runs the real binary with this standard error until it has reported, then stops it.
+/// Runs the agent binary with `log` as its stderr, and asserts that it reports results and exits
+/// cleanly.
 async fn reports_and_stops(log: impl Into<Stdio>) {
     let plane = Plane::start();
     let host = Host::enrolled(&plane).await;
@@ -20,7 +21,7 @@ async fn reports_and_stops(log: impl Into<Stdio>) {
     assert_eq!(process.wait().await.expect("ended").code(), Some(0));
 }
 
-/// A pipe that takes no more, because nobody reads it.
+/// Returns a pipe whose buffer is full, so that writes block.
 fn full_pipe() -> (PipeReader, PipeWriter) {
     let (reader, mut writer) = std::io::pipe().expect("a pipe");
     let flags = fcntl_getfl(&writer).expect("its flags");

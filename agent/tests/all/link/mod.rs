@@ -1,5 +1,5 @@
-//! The agent against a control plane that the test plays: a QUIC server of its
-//! own that verifies signatures with its own code, and misbehaves on demand.
+//! Tests the agent against a mock control plane: a QUIC server that verifies signatures
+//! independently and can be told to misbehave.
 
 mod agent;
 mod assignment;

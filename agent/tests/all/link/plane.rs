@@ -1,6 +1,8 @@
-//! A control plane for tests: raw public keys, one stream of frames, and a
-//! record of everything it was told. It shares the wire's message types with
-//! the agent, and nothing else: prefixes, signatures and SPKI are its own.
+//! A mock control plane that authenticates with raw public keys, exchanges frames on one stream and
+//! records everything it receives.
+//!
+//! It shares only the protobuf message types with the agent. Length prefixes, signatures and SPKI
+//! handling are implemented independently.
 
 use bytes::Bytes;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
@@ -15,7 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// What the plane was told, and how it is to behave.
+/// The messages that the mock has received, and the settings that control its behaviour.
 #[derive(Default)]
 pub(crate) struct State {
     pub(crate) enroll_refusal: Option<RefusalCode>,
@@ -27,26 +29,28 @@ pub(crate) struct State {
     pub(crate) tried: Vec<TrialAnswer>,
     pub(crate) traced: Vec<TraceAnswer>,
     pub(crate) accepted: Vec<u64>,
-    /// Payloads by lane and number, as first received.
+    /// The payloads of stored batches, keyed by lane and sequence number. Resends don't overwrite
+    /// them.
     pub(crate) batches: BTreeMap<(i32, u64), Bytes>,
-    /// Payloads by lane and number, as first heard, stored or not.
+    /// The first payload received for each lane and sequence number, whether or not it was stored.
     pub(crate) heard: BTreeMap<(i32, u64), Bytes>,
-    /// (lane, number) in order of arrival, repeats included.
+    /// The lane and sequence number of each batch in order of arrival, including resends.
     pub(crate) arrivals: Vec<(i32, u64)>,
     pub(crate) wrong: Vec<String>,
-    /// Do not answer batches.
+    /// If set, batches are neither stored nor acknowledged.
     pub(crate) deaf: bool,
-    /// Do not answer heartbeats.
+    /// If set, heartbeats get no reply.
     pub(crate) comatose: bool,
-    /// Frames to send after the Welcome of every session.
+    /// Frames to send after `Welcome` in every session.
     pub(crate) greeting: Vec<Vec<u8>>,
-    /// What the Welcome says is expected; otherwise what was stored.
+    /// Overrides the next sequence number that `Welcome` reports for a lane, which otherwise
+    /// follows the stored batches.
     pub(crate) expected: BTreeMap<i32, u64>,
     pub(crate) heartbeat_ms: u32,
 }
 
 impl State {
-    /// Every row that was stored, of `burst`, in the order of its checks.
+    /// Returns the stored rows of a confirmation, in the order its checks ran.
     pub(crate) fn confirmed(&self, burst: u128) -> Vec<ResultRow> {
         let rows = self.decoded().into_iter().flat_map(|batch| batch.rows);
         let mut rows: Vec<_> = rows.filter(|row| row.burst_id[..] == burst.to_be_bytes()).collect();
@@ -54,7 +58,7 @@ impl State {
         rows
     }
 
-    /// Every slot's row that was stored, by (monitor, slot).
+    /// Returns the stored rows of scheduled checks, keyed by monitor and slot.
     pub(crate) fn rows(&self) -> BTreeMap<(u128, i64), ResultRow> {
         let mut rows = BTreeMap::new();
         for batch in self.decoded() {
@@ -66,8 +70,8 @@ impl State {
         rows
     }
 
-    /// Slots of `monitor` by how often a stored batch has a row of them, and
-    /// those that are listed as missed.
+    /// Returns the number of stored rows for each of the monitor's slots, and the slots reported as
+    /// missed.
     pub(crate) fn accounted(&self, monitor: u128) -> (BTreeMap<i64, usize>, BTreeSet<i64>) {
         let (mut rows, mut missed) = (BTreeMap::new(), BTreeSet::new());
         for batch in self.decoded() {
@@ -95,7 +99,7 @@ impl State {
     }
 }
 
-/// A running control plane.
+/// A running mock control plane.
 #[derive(Clone)]
 pub(crate) struct Plane {
     pub(crate) address: SocketAddr,
@@ -121,6 +125,7 @@ impl Plane {
             state: Arc::default(),
             changed: Arc::new(Notify::new()),
         };
+
         let serving = plane.clone();
         tokio::spawn(async move {
             while let Some(incoming) = serving.endpoint.accept().await {
@@ -135,7 +140,7 @@ impl Plane {
         plane
     }
 
-    /// Stops answering, as if the process were gone; `revive` brings it back.
+    /// Closes all connections and stops accepting new ones, until `go_online` is called.
     pub(crate) fn vanish(&self) {
         self.endpoint.set_server_config(None);
         for connection in self.connections.lock().expect("not poisoned").drain(..) {
@@ -143,7 +148,7 @@ impl Plane {
         }
     }
 
-    /// The same plane again, with what it had stored.
+    /// Resumes accepting connections, keeping the stored state.
     pub(crate) fn revive(&self) {
         self.endpoint.set_server_config(Some(server_config(&self.link_key)));
     }
@@ -152,7 +157,7 @@ impl Plane {
         self.state.lock().expect("not poisoned")
     }
 
-    /// Waits until `holds`; says `what` if it never does.
+    /// Waits until `condition` is true. On timeout, panics with `description`.
     pub(crate) async fn until(&self, what: &str, holds: impl Fn(&State) -> bool) {
         let waiting = async {
             loop {
@@ -175,7 +180,7 @@ impl Plane {
         }
     }
 
-    /// A token of this plane, with pins that may be false.
+    /// Returns an enrolment token that pins `pin`, which need not be this server's key.
     pub(crate) fn token(&self, pin: &SigningKey) -> String {
         hyperverge_protocol::token::EnrollmentToken::new(
             vec![self.address.to_string()],
@@ -276,7 +281,7 @@ impl Plane {
         }
     }
 
-    /// The frames of a set for the agent with `key`.
+    /// Returns the frames that deliver a signed assignment set to `agent`.
     pub(crate) fn set(
         &self,
         agent: &SigningKey,
@@ -311,21 +316,21 @@ impl Plane {
     }
 }
 
-/// The frame of a burst's order for the agent with `key`.
+/// Returns a frame that asks `agent` to run confirmation checks.
 pub(crate) fn burst(signer: &SigningKey, agent: &SigningKey, order: BurstOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = BurstOrder { agent_id, ..order };
     encode(control_frame::Body::Burst(sealed(signer, "burst-order", order.encode_to_vec())))
 }
 
-/// The frame of an order to check what nobody has saved.
+/// Returns a frame that requests a test run of an unsaved monitor.
 pub(crate) fn trial(signer: &SigningKey, agent: &SigningKey, order: TrialOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = TrialOrder { agent_id, ..order };
     encode(control_frame::Body::Trial(sealed(signer, "trial-order", order.encode_to_vec())))
 }
 
-/// The frame of an order to trace a route.
+/// Returns a frame that requests a traceroute.
 pub(crate) fn trace(signer: &SigningKey, agent: &SigningKey, order: TraceOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = TraceOrder { agent_id, ..order };
@@ -341,7 +346,8 @@ fn sealed(signer: &SigningKey, kind: &str, payload: Vec<u8>) -> Envelope {
     }
 }
 
-/// Control-plane time: far from the agent's own clocks, so that a mix-up shows.
+/// Returns the mock's current time, which is far ahead of the agent's clocks so that using the
+/// wrong clock is detected.
 pub(crate) fn now_ms() -> i64 {
     let since = std::time::SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
     since.as_millis() as i64 + 500_000_000
@@ -353,6 +359,7 @@ fn take(state: &mut State, envelope: &Envelope, peer: &VerifyingKey) -> Vec<Vec<
     if peer.verify_strict(&message, &signature).is_err() {
         state.wrong.push("signature".into());
     }
+
     let batch = ResultBatch::decode(envelope.payload.clone()).expect("a batch");
     let key = (batch.lane, batch.number);
     state.arrivals.push(key);
@@ -360,6 +367,7 @@ fn take(state: &mut State, envelope: &Envelope, peer: &VerifyingKey) -> Vec<Vec<
     if *before != envelope.payload {
         state.wrong.push(format!("{key:?} with other bytes"));
     }
+
     let expected = state.next(batch.lane);
     if batch.number > expected {
         return vec![refusal_expecting(batch.lane, batch.number, expected)];
@@ -367,6 +375,7 @@ fn take(state: &mut State, envelope: &Envelope, peer: &VerifyingKey) -> Vec<Vec<
     if state.deaf {
         return vec![];
     }
+
     let new = !state.batches.contains_key(&key);
     let rows = batch.rows.len() as u32;
     state.batches.entry(key).or_insert_with(|| envelope.payload.clone());

@@ -1,5 +1,5 @@
-//! The real binary, killed and stopped: no sealed batch is lost, no number gets
-//! other bytes, and every slot is accounted for.
+//! Tests that kill or stop the agent binary. No sealed batch may be lost, no sequence number may be
+//! reused for different data, and every slot must be accounted for.
 
 use crate::link::agent::{Host, until};
 use crate::link::plane::{Plane, State, now_ms};
@@ -7,14 +7,15 @@ use crate::link::world::refused;
 use hyperverge_protocol::wire::{Assignment, ResultBatch};
 use std::collections::BTreeSet;
 
-/// Every slot from the first owned to the last that is claimed complete has
-/// exactly one row, or is listed as missed.
+/// Asserts that every assigned slot up to `complete_through_ms` either has exactly one row or is
+/// reported as missed.
 fn every_slot_is_accounted_for(state: &State, assignment: &Assignment) {
     assert_eq!(state.wrong, Vec::<String>::new());
     let monitor = u128::from_be_bytes(assignment.monitor_id[..].try_into().expect("16 bytes"));
     let through = state.decoded().iter().filter_map(|b: &ResultBatch| b.complete_through_ms).max();
     let last = (through.expect("said") - assignment.anchor_ms).div_euclid(1_000);
     let (rows, missed) = state.accounted(monitor);
+
     assert!(last > assignment.first_slot, "some time passed");
     for slot in assignment.first_slot..=last {
         match rows.get(&slot) {
@@ -36,10 +37,12 @@ async fn what_was_sealed_before_a_kill_arrives_after_it() {
         state.greeting = plane.set(&host.key(), 1, vec![monitor.clone()]);
         state.deaf = true;
     }
+
     let mut process = host.spawn();
     plane.until("three batches", |state| state.heard.len() >= 3).await;
     process.kill().await.expect("killed");
     let sealed: BTreeSet<_> = plane.state().heard.keys().copied().collect();
+
     plane.state().deaf = false;
     let mut process = host.spawn();
     plane
@@ -52,6 +55,7 @@ async fn what_was_sealed_before_a_kill_arrives_after_it() {
     })
     .await;
     process.kill().await.expect("killed");
+
     let state = plane.state();
     every_slot_is_accounted_for(&state, &monitor);
     assert!(state.rows().values().all(|row| row.reason == "connect_refused"));
@@ -74,6 +78,7 @@ async fn an_agent_that_restarts_alone_keeps_probing() {
         host.config.state_dir.join("clock.json").exists().then_some(())
     })
     .await;
+
     plane.vanish();
     process.kill().await.expect("killed");
     let mut process = host.spawn();
@@ -86,6 +91,7 @@ async fn an_agent_that_restarts_alone_keeps_probing() {
     })
     .await;
     assert!(host.get(address, "/ready").await.starts_with("HTTP/1.1 200"), "spooling is work");
+
     plane.revive();
     plane
         .until("backlog and live rows", |state| {
@@ -96,6 +102,7 @@ async fn an_agent_that_restarts_alone_keeps_probing() {
         })
         .await;
     process.kill().await.expect("killed");
+
     let state = plane.state();
     every_slot_is_accounted_for(&state, &monitor);
     assert!(state.decoded().iter().all(|batch| !batch.undated), "the same boot can date");
@@ -114,11 +121,13 @@ async fn a_boot_that_never_met_the_control_plane_dates_nothing() {
     until("the clock is kept", async || clock.exists().then_some(())).await;
     plane.vanish();
     process.kill().await.expect("killed");
-    // As after a reboot: what was measured belongs to another boot.
+
+    // Simulate a reboot by assigning the saved clock offset to a different boot ID.
     let saved = std::fs::read_to_string(&clock).expect("there");
     let mut saved: serde_json::Value = serde_json::from_str(&saved).expect("JSON");
     saved["boot_id"] = vec![0u8; 16].into();
     std::fs::write(&clock, saved.to_string()).expect("written");
+
     let mut process = host.spawn();
     let address = host.listens(2).await;
     until("probes run", async || {
@@ -127,6 +136,7 @@ async fn a_boot_that_never_met_the_control_plane_dates_nothing() {
         line.and_then(|l| l.rsplit(' ').next()?.parse::<u64>().ok()).filter(|count| *count >= 3)
     })
     .await;
+
     plane.revive();
     plane
         .until("dated rows again", |state| {
@@ -140,6 +150,7 @@ async fn a_boot_that_never_met_the_control_plane_dates_nothing() {
         })
         .await;
     terminate(&mut process).await;
+
     let state = plane.state();
     assert_eq!(state.wrong, Vec::<String>::new());
     let (undated, dated): (Vec<_>, Vec<_>) =
@@ -151,6 +162,7 @@ async fn a_boot_that_never_met_the_control_plane_dates_nothing() {
     };
     assert!(slots(&undated).iter().all(|due_ms| *due_ms < monitor.anchor_ms), "boot time");
     assert!(slots(&dated).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + far * 1_000));
+
     let mut batches = state.batches.clone();
     batches.retain(|_, payload| !decode(payload).undated);
     let known = State { batches, ..State::default() };
@@ -170,11 +182,12 @@ async fn killed_again_and_again() {
     for round in 1..=6 {
         let mut process = host.spawn();
         let before = plane.state().arrivals.len();
-        // Not always in the same place: after one, two or three more batches.
+        // Vary the crash point by waiting for one, two or three more batches.
         let after = before + 1 + round % 3;
         plane.until("batches", |state| state.arrivals.len() >= after).await;
         process.kill().await.expect("killed");
     }
+
     let mut process = host.spawn();
     let before = plane.state().arrivals.len();
     plane.until("the last round", |state| state.arrivals.len() >= before + 4).await;
@@ -184,7 +197,7 @@ async fn killed_again_and_again() {
     assert_eq!(state.goodbyes, 1);
 }
 
-/// Asks it to stop, and sees that it does so well.
+/// Sends SIGTERM and asserts that the process exits successfully.
 async fn terminate(process: &mut tokio::process::Child) {
     let id = rustix::process::Pid::from_raw(process.id().expect("runs") as i32).expect("a pid");
     rustix::process::kill_process(id, rustix::process::Signal::TERM).expect("sent");

@@ -1,4 +1,4 @@
-//! Sessions that go wrong, and numbers that do not agree.
+//! Tests for broken sessions and mismatched sequence numbers.
 
 use crate::link::agent::{Host, until};
 use crate::link::plane::Plane;
@@ -29,6 +29,7 @@ async fn a_dead_session_is_noticed_and_everything_sent_again() {
         state.comatose = true;
         state.deaf = true;
     }
+
     let running = host.run();
     plane.until("a batch", |state| !state.heard.is_empty()).await;
     plane.until("a second session", |state| state.hellos.len() >= 2).await;
@@ -37,6 +38,7 @@ async fn a_dead_session_is_noticed_and_everything_sent_again() {
         state.comatose = false;
         state.deaf = false;
     }
+
     let heard: Vec<_> = plane.state().heard.keys().copied().collect();
     plane
         .until("what was heard is stored", |state| {
@@ -44,6 +46,7 @@ async fn a_dead_session_is_noticed_and_everything_sent_again() {
         })
         .await;
     running.stop().await;
+
     let state = plane.state();
     assert_eq!(state.wrong, Vec::<String>::new(), "the same bytes");
     assert_eq!(state.hellos[0].process_id, state.hellos[1].process_id);
@@ -58,6 +61,7 @@ async fn a_wiped_spool_goes_on_where_the_control_plane_is() {
     let running = host.run();
     plane.until("batches", |state| state.batches.len() >= 3).await;
     running.stop().await;
+
     let before = plane.state().batches.len();
     std::fs::remove_dir_all(host.config.state_dir.join("spool")).expect("removed");
     let running = host.run();
@@ -75,16 +79,19 @@ async fn a_batch_lost_on_disk_does_not_stop_its_lane() {
         state.greeting = plane.set(&host.key(), 1, vec![good(1)]);
         state.deaf = true;
     }
+
     let running = host.run();
     plane.until("three batches", |state| state.heard.len() >= 3).await;
     running.stop().await;
+
     spoil_first_record(&host);
     {
-        // What was heard of the spoilt batch never reached a commit.
+        // Forget the corrupted batch's original payload, which the server never committed.
         let mut state = plane.state();
         state.heard.clear();
         state.deaf = false;
     }
+
     let running = host.run();
     plane
         .until("the lane goes on", |state| {
@@ -92,6 +99,7 @@ async fn a_batch_lost_on_disk_does_not_stop_its_lane() {
         })
         .await;
     running.stop().await;
+
     let state = plane.state();
     assert_eq!(state.wrong, Vec::<String>::new());
     let first = &state.decoded()[0];

@@ -1,4 +1,4 @@
-//! Whoever judges by time of day is told control-plane time, not the host's own.
+//! Tests that the prober uses the control plane's time rather than the host's clock.
 
 use crate::link::agent::{Host, until};
 use crate::link::plane::{Plane, now_ms};
@@ -9,7 +9,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome};
 use std::sync::{Arc, Mutex};
 
-/// What it was told, as control-plane time of the moment, milliseconds.
+/// A prober that records the control plane time, in milliseconds, when it receives a clock offset.
 #[derive(Default)]
 struct Told(Mutex<Option<i64>>);
 
@@ -36,7 +36,8 @@ async fn the_prober_learns_the_time_in_a_session_and_at_a_restart() {
     let running = host.run_with(Arc::clone(&told));
     is_right(until("a sample", async || *told.0.lock().expect("the note")).await);
     running.stop().await;
-    // The same boot knows it before it meets anybody.
+
+    // After a restart within the same boot, the saved offset is used without connecting.
     plane.vanish();
     let told = Arc::new(Told::default());
     let running = host.run_with(Arc::clone(&told));

@@ -1,4 +1,5 @@
-//! Orders for route traces. `testing/harness/fleet/test_paths.py` has the traces through real routers.
+//! Tests for traceroute requests. Traces through real routers are tested in
+//! `testing/harness/fleet/test_paths.py`.
 
 use crate::link::agent::Host;
 use crate::link::plane::{Plane, now_ms, trace};
@@ -23,6 +24,7 @@ async fn only_a_valid_order_for_this_agent_is_answered() {
         trace(signer, &agent, order(3, -60_000)),
         trace(signer, &agent, order(4, 60_000)),
     ];
+
     let running = host.run();
     plane.until("an answer", |state| !state.traced.is_empty()).await;
     running.stop().await;

@@ -1,4 +1,4 @@
-//! Checks of what nobody has saved: once, and nothing but the answer tells of them.
+//! Tests that a test run of an unsaved monitor executes once and produces only a direct response.
 
 use crate::link::agent::Host;
 use crate::link::plane::{Plane, now_ms, trial};
@@ -29,9 +29,11 @@ async fn what_nobody_has_saved_is_checked_once_and_leaves_no_result() {
         trial(signer, &agent, order(2, now_ms() - 1)),
         trial(signer, &agent, order(3, later)),
     ];
+
     let running = host.run();
     plane.until("an answer", |state| !state.tried.is_empty()).await;
     running.stop().await;
+
     let state = plane.state();
     assert!(state.hellos[0].capabilities.contains(&"trial:1".to_owned()));
     assert_eq!(state.tried.len(), 1, "neither forged nor expired orders are carried out");

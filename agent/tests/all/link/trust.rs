@@ -1,4 +1,4 @@
-//! Whom the checks of the real binary trust: `[tls] ca_file` and the host's trust store.
+//! Tests that the agent binary trusts CAs from `[tls] ca_file` and from the system trust store.
 
 use crate::link::agent::Host;
 use crate::link::plane::Plane;
@@ -20,13 +20,14 @@ fn authority(name: &str) -> CertifiedIssuer<'static, KeyPair> {
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a root")
 }
 
-/// Serves a page for `localhost` with a certificate by `authority`; the port.
+/// Starts an HTTPS server for `localhost` with a certificate issued by `ca`, and returns its port.
 async fn serve(authority: &CertifiedIssuer<'static, KeyPair>) -> u16 {
     let key = KeyPair::generate().expect("a key");
     let mut params = CertificateParams::new(["localhost".to_owned()]).expect("a name");
     params.distinguished_name.push(DnType::CommonName, "localhost");
     let leaf = params.signed_by(&key, authority).expect("a certificate");
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.serialize_der()));
+
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
@@ -35,11 +36,12 @@ async fn serve(authority: &CertifiedIssuer<'static, KeyPair>) -> u16 {
         .with_single_cert(vec![leaf.der().clone()], key)
         .expect("a pair");
     let acceptor = TlsAcceptor::from(Arc::new(config));
+
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let port = listener.local_addr().expect("its address").port();
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            // An agent that does not trust the certificate ends the handshake.
+            // The handshake fails if the agent doesn't trust the certificate.
             let Ok(mut stream) = acceptor.accept(stream).await else { continue };
             let mut request = [0; 4096];
             if stream.read(&mut request).await.is_ok() {
@@ -75,6 +77,7 @@ async fn a_private_authority_is_trusted_by_file_and_by_the_hosts_store() {
             .stderr(Stdio::null())
             .spawn();
         let _running = process.expect("starts");
+
         plane.until("a result", |state| !state.rows().is_empty()).await;
         let (_, row) = plane.state().rows().pop_first().expect("a row");
         if std::ptr::eq(trusted, &ours) {

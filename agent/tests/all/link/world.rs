@@ -1,10 +1,10 @@
-//! Monitors for tests.
+//! Monitor fixtures for the link tests.
 
 use crate::link::plane::now_ms;
 use bytes::Bytes;
 use hyperverge_protocol::wire::Assignment;
 
-/// A monitor with this name and target, checked every second from now on.
+/// Returns an assignment that checks `target` every second, starting now.
 pub(crate) fn monitor(id: u128, name: &str, target: &str) -> Assignment {
     let spec = format!(r#"{{"name": "{name}", "target": "{target}", "interval": "1s"}}"#);
     let anchor_ms = now_ms() - 10_000 + (id as i64 * 137) % 1_000;
@@ -20,12 +20,13 @@ pub(crate) fn monitor(id: u128, name: &str, target: &str) -> Assignment {
     }
 }
 
-/// A monitor that always succeeds.
+/// Returns a monitor for which the fake prober always succeeds.
 pub(crate) fn good(id: u128) -> Assignment {
     monitor(id, "good", "https://example.com/")
 }
 
-/// A monitor whose target refuses at once: for the real binary, whose probes are real.
+/// Returns a monitor whose target immediately refuses connections, for tests that use the real
+/// prober.
 pub(crate) fn refused(id: u128) -> Assignment {
     monitor(id, "refused", "http://127.0.0.1:1/")
 }

@@ -1,4 +1,4 @@
-//! What an answer must be.
+//! Tests for the evaluation of HTTP responses.
 
 use crate::support::serving::{Server, answer, check, ended, failed, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};
@@ -81,6 +81,7 @@ async fn an_inverted_monitor_wants_the_failure() {
     drop(server);
     let seen = check(&target, json!({ "invert": true })).await;
     ended(&seen, Outcome::Ok, None);
-    // Mistyped, or lapsed: that says nothing of what was meant.
+    // NXDOMAIN still fails, because a mistyped or expired name proves nothing about the intended
+    // target.
     failed(&check("http://nowhere.test/", json!({ "invert": true })).await, Reason::DnsNxdomain);
 }

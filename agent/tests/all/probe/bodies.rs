@@ -1,4 +1,4 @@
-//! What the bodies of all checks together may take.
+//! Tests for the memory budget shared by all response bodies.
 
 use crate::probe::codings::{BROTLI_BOMB, brotli, coded};
 use crate::support::serving::{
@@ -14,11 +14,11 @@ use tokio::io::AsyncWriteExt;
 use tokio::sync::watch;
 
 const BODY: usize = 600 * 1024;
-/// Room for one body, however generously its buffer grows, and not for three.
+/// Large enough for one body even if its buffer doubles, but too small for three.
 const BUDGET: usize = 2 * BODY;
 const CHECKS: usize = 8;
 
-/// Sends all of a body, and its end once `whole` is true.
+/// Starts a server that withholds the last byte of the body until `finish_rx` is true.
 async fn serve(whole: watch::Receiver<bool>) -> Server {
     Server::raw(move |mut stream| {
         let mut whole = whole.clone();
@@ -26,7 +26,7 @@ async fn serve(whole: watch::Receiver<bool>) -> Server {
             read_request(&mut stream).await;
             let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", BODY + 1);
             let body = [head.as_bytes(), &[b'x'; BODY]].concat();
-            // A client that was refused its share is gone.
+            // The write fails if the client exceeded the budget and disconnected.
             if stream.write_all(&body).await.is_err() {
                 return;
             }
@@ -47,6 +47,7 @@ async fn bodies_that_are_kept_share_a_budget() {
     let kept = json!({ "expect": { "body_regex": "xy$" }, "timeout": "20s" });
     let spec = monitor(&server.url("/"), kept);
     let id = check_id();
+
     for _ in 0..3 {
         end.send_replace(false);
         let mut checks: FuturesUnordered<_> =
@@ -56,12 +57,14 @@ async fn bodies_that_are_kept_share_a_budget() {
             ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
             assert!(seen.message.contains("1200 KiB"), "{}", seen.message);
         }
-        // What is cancelled gives its share back as well.
+
+        // Cancelled checks must release their reservations too.
         drop(checks);
         end.send_replace(true);
         ended(&probe::run(&context, &spec, &id).await, Outcome::Ok, None);
     }
-    // Who keeps nothing needs no share.
+
+    // Checks that don't buffer the body need no reservation.
     let counted = monitor(&server.url("/"), json!({}));
     let checks: FuturesUnordered<_> =
         (0..CHECKS).map(|_| probe::run(&context, &counted, &id)).collect();
@@ -72,7 +75,7 @@ async fn bodies_that_are_kept_share_a_budget() {
 async fn what_a_decoder_takes_is_counted_too() {
     let server = Server::saying(coded("br", &brotli(BROTLI_BOMB))).await;
     let spec = monitor(&server.url("/"), json!({}));
-    // Its window alone is 4 MiB; nothing of the body is kept.
+    // The body isn't buffered, but the brotli window alone takes 4 MiB.
     for (bodies, outcome, reason) in [
         (2 * 1024 * 1024, Outcome::Unsupported, Some(Reason::AgentFault)),
         (8 * 1024 * 1024, Outcome::Ok, None),

@@ -1,4 +1,4 @@
-//! Bodies that come compressed, and those that only say so.
+//! Tests for compressed bodies and invalid content codings.
 
 use crate::support::serving::{Server, check, ended, failed, header, ok};
 use flate2::Compression;
@@ -9,10 +9,10 @@ use std::io::Write;
 use std::sync::{Arc, Mutex};
 
 const LINE: &str = "all is well, again and again\n";
-/// [`LINE`] 40 times over, by brotli.
+/// [`LINE`] repeated 40 times, brotli-compressed and hex-encoded.
 const BROTLI: &str =
     "1b8704f81d076eac1e9f5c50d33aac8c6d4ea5dd35081b8bc21c6420c7520116186a8ab5ee7e5cc202";
-/// 64 MiB of zeros, by brotli.
+/// 64 MiB of zeros, brotli-compressed and hex-encoded.
 pub(crate) const BROTLI_BOMB: &str = "cbffff3ff82700e2b14020f7fe8fffff7ff04f00c4611180eefd1fffffffe09f0088c30200ddfb3ffeffffc13f0110870500baf77ffcffff837f02200e0b0074effff8ffff07ff04401c1600e8defff1ffff0ffe0980382c00d0bdffcbffff3ffc1300715800a07bff07";
 
 fn gzip(body: &[u8]) -> Vec<u8> {
@@ -41,7 +41,7 @@ pub(crate) fn brotli(hex: &str) -> Vec<u8> {
     hex::decode(hex).expect("hex")
 }
 
-/// An answer whose body says it is in `coding`.
+/// Builds a response with the given `Content-Encoding` and body.
 pub(crate) fn coded(coding: &str, body: &[u8]) -> Vec<u8> {
     let length = body.len();
     let head = format!(
@@ -50,7 +50,7 @@ pub(crate) fn coded(coding: &str, body: &[u8]) -> Vec<u8> {
     [head.as_bytes(), body].concat()
 }
 
-/// Each coding, with the same text in it.
+/// Returns the same text encoded with each content coding.
 fn codings() -> Vec<(&'static str, Vec<u8>)> {
     let text = LINE.repeat(40).into_bytes();
     vec![
@@ -95,11 +95,12 @@ async fn a_broken_stream_is_no_answer() {
         {
             let server = Server::saying(coded(coding, &body)).await;
             let seen = check(&server.url("/"), json!({})).await;
-            // Without a checksum, a bent one may be another text.
+            // Formats without a checksum may decode corrupted data without an error.
             if what != "bent" || coding.contains("zip") {
                 failed(&seen, Reason::HttpEncoding);
             }
         }
+
         let empty = Server::saying(coded(coding, b"")).await;
         ended(&check(&empty.url("/"), json!({})).await, Outcome::Ok, None);
         let head = Server::saying(coded(coding, &body)).await;
@@ -122,10 +123,12 @@ async fn a_bomb_costs_what_the_limit_allows() {
         let seen = check(&server.url("/"), json!({})).await;
         ended(&seen, Outcome::Ok, None);
         assert_eq!(seen.body_bytes, 1024 * 1024, "{coding}");
+
         let more = json!({ "http": { "body_limit": 1000 }, "expect": { "body": "the end" } });
         let seen = check(&server.url("/"), more).await;
         failed(&seen, Reason::BodyTooLarge);
         assert_eq!(seen.body_bytes, 1_000, "{coding}");
+
         let refused = json!({ "expect": { "status": ["404"] } });
         let seen = check(&server.url("/"), refused).await;
         failed(&seen, Reason::Status);
@@ -141,6 +144,7 @@ async fn who_encodes_a_body_again_and_again_is_refused() {
     let seen = check(&server.url("/"), json!({})).await;
     ended(&seen, Outcome::Ok, None);
     assert_eq!(seen.body_bytes, 1024 * 1024);
+
     let body = (0..5).fold(LINE.as_bytes().to_vec(), |body, _| gzip(&body));
     let server = Server::saying(coded("gzip, gzip, gzip, gzip, gzip", &body)).await;
     failed(&check(&server.url("/"), json!({})).await, Reason::HttpEncoding);
@@ -189,7 +193,7 @@ async fn a_stream_that_stands_for_nothing_ends() {
     let server = Server::raw(|mut stream| async move {
         crate::support::serving::read_request(&mut stream).await;
         let head = b"HTTP/1.1 200 OK\r\nContent-Encoding: deflate\r\n\r\n\x78\x01";
-        // Stored blocks of no bytes (RFC 1951, section 3.2.4).
+        // Zero-length stored blocks (RFC 1951, section 3.2.4).
         let nothing = [0, 0, 0, 0xff, 0xff].repeat(4_096);
         if tokio::io::AsyncWriteExt::write_all(&mut stream, head).await.is_ok() {
             while tokio::io::AsyncWriteExt::write_all(&mut stream, &nothing).await.is_ok() {}
@@ -209,7 +213,8 @@ async fn a_body_of_very_many_members_is_given_up() {
     let seen = check(&server.url("/"), json!({ "expect": { "body": LINE } })).await;
     ended(&seen, Outcome::Ok, None);
     assert_eq!(seen.body_bytes, text.len() as u64);
-    // As many as fit below the limit of what is read; with a body each they are no better.
+
+    // Try as many empty members as fit within the read limit, and then many non-empty members.
     for body in [of(400_000), gzip(text).repeat(100)] {
         let server = Server::saying(coded("gzip", &body)).await;
         failed(&check(&server.url("/"), json!({})).await, Reason::HttpEncoding);
@@ -247,7 +252,8 @@ async fn what_follows_a_complete_gzip_is_left_alone() {
         ended(&seen, Outcome::Ok, None);
         assert_eq!(seen.body_bytes, text.len() as u64, "{rest:?}");
     }
-    // But what begins like a member has to be one.
+
+    // Trailing data that starts with the gzip magic bytes must be a valid member.
     let body = [gzip(&text), b"\x1f\x8b and no more".to_vec()].concat();
     let server = Server::saying(coded("gzip", &body)).await;
     failed(&check(&server.url("/"), expect()).await, Reason::HttpEncoding);

@@ -1,4 +1,4 @@
-//! GraphQL, streams, large bodies, formats and content types.
+//! Tests for GraphQL, streaming responses, large bodies, schema formats and content types.
 
 use crate::support::serving::{Server, answer, check, ended, failed, header, ok, read_request};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -10,7 +10,7 @@ async fn judged(body: &str, monitor: Value) -> Observation {
     check(&Server::saying(ok(body)).await.url("/"), monitor).await
 }
 
-/// Sends the events, and never ends.
+/// Starts a server that sends `events` and then keeps the stream open.
 async fn stream(events: &'static str) -> Server {
     Server::raw(move |mut stream| async move {
         read_request(&mut stream).await;
@@ -31,6 +31,7 @@ async fn graphql_is_posted_and_fails_on_errors() {
         }
     })
     .await;
+
     let asking =
         |id: u8| json!({ "http": { "graphql": { "query": "{ a }", "variables": { "id": id } } } });
     ended(&check(&server.url("/"), asking(1)).await, Outcome::Ok, None);
@@ -53,12 +54,14 @@ async fn stream_is_up_when_its_expectations_hold() {
         &check(&url.url("/"), with(json!({ "body": "later", "body_without": "7" }), "60s")).await,
         Reason::Body,
     );
+
     let missing = check(&url.url("/"), with(json!({ "body": "later" }), "2s")).await;
     assert_eq!(missing.message, r#"after 2s of the stream, the body does not contain "later""#);
     failed(
         &check(&stream("").await.url("/"), with(json!({}), "2s")).await,
         Reason::TimeoutTransfer,
     );
+
     let stored = check(&url.url("/"), json!({ "timeout": "2s" })).await;
     assert!(stored.message.ends_with("set `http.stream`"), "{}", stored.message);
 }

@@ -1,4 +1,4 @@
-//! Cookies and credentials along a chain of redirects.
+//! Tests for cookies and credentials across redirects.
 
 use crate::support::serving::{
     Names, Server, answer, check_id, context_with, ended, header, loopback, monitor, ok,
@@ -8,8 +8,8 @@ use hyperverge_protocol::outcome::{Observation, Outcome};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
 
-/// A server that redirects along `/0`, `/1`, … with what `headers` says of each
-/// step, and what it was asked.
+/// Starts a server that redirects `/0`, `/1` and so on using the headers in `steps`. Also returns
+/// its request log.
 async fn chain(steps: Vec<String>) -> (Server, Arc<Mutex<Vec<String>>>) {
     let asked = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&asked);
@@ -51,7 +51,7 @@ async fn what_an_answer_sets_goes_along_and_no_further() {
         let sent = cookies(&asked);
         let sent: Vec<&str> = sent.iter().map(|sent| sent.as_deref().unwrap_or("")).collect();
         assert_eq!(sent, ["", "session=1", "session=2", "in=1"]);
-        // A check remembers nothing of the one before.
+        // The next check must start without cookies.
         asked.lock().expect("the log").clear();
     }
 }

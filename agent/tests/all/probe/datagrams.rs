@@ -1,4 +1,4 @@
-//! HTTP/3 servers that hang, reset, flood and babble.
+//! Tests against HTTP/3 servers that hang, reset, flood or send invalid data.
 
 use crate::support::certificates::{Authority, params, quic_config, self_signed_der};
 use crate::support::serving::{
@@ -15,12 +15,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinHandle;
 
-/// `:status: 200` out of QPACK's static table, as a HEADERS frame.
+/// A HEADERS frame containing `:status: 200` from the QPACK static table.
 const OK: &[u8] = &[1, 3, 0, 0, 0xd9];
-/// `:status: 103`.
+/// A HEADERS frame containing `:status: 103`.
 const INTERIM: &[u8] = &[1, 3, 0, 0, 0xd8];
 
-/// Answers the stream of each request by `answer`.
+/// A QUIC server that passes each request stream to a handler.
 struct Server {
     address: SocketAddr,
     task: JoinHandle<()>,
@@ -48,13 +48,14 @@ impl Server {
         config.transport_config(Arc::new(transport));
         let endpoint = Endpoint::server(config, local).expect("a free port");
         let address = endpoint.local_addr().expect("its address");
+
         let task = tokio::spawn(async move {
             while let Some(incoming) = endpoint.accept().await {
                 let answer = Arc::clone(&answer);
                 tokio::spawn(async move {
                     let Ok(connection) = incoming.await else { return };
                     while let Ok((send, mut receive)) = connection.accept_bi().await {
-                        // The request is over when the client says so.
+                        // Wait for the client to finish sending the request.
                         drop(receive.read_to_end(1 << 20).await);
                         tokio::spawn(answer(connection.clone(), send));
                     }
@@ -70,16 +71,16 @@ fn framed(kind: u8, payload: &[u8]) -> Vec<u8> {
     [&[kind][..], &length.to_be_bytes(), payload].concat()
 }
 
-/// What a server does with a request's stream once it has sent some bytes.
+/// What the server does after sending its scripted response.
 #[derive(Clone, Copy)]
 enum Then {
     Finish,
     Hang,
-    /// RESET_STREAM.
+    /// Sends `RESET_STREAM` with this error code.
     Reset(u32),
-    /// CONNECTION_CLOSE.
+    /// Sends `CONNECTION_CLOSE` with this error code.
     Close(u32),
-    /// The last piece again and again.
+    /// Repeats the last chunk indefinitely.
     Repeat,
 }
 
@@ -163,7 +164,8 @@ async fn a_server_ends_the_request() {
     ] {
         failed(&seen(pieces, then, json!({})).await, reason);
     }
-    // A reset may overtake what was sent before it (RFC 9000, section 3.2).
+
+    // Either reason is possible, because a reset can overtake earlier data (RFC 9000, section 3.2).
     for then in [Then::Reset(0x102), Then::Close(0x102)] {
         let half = vec![OK.to_vec(), framed(0, b"half")];
         let seen = seen(half, then, json!({})).await;
@@ -172,6 +174,7 @@ async fn a_server_ends_the_request() {
             "{seen:?}"
         );
     }
+
     let long = [&[1, 6, 0, 0, 0xd9, 0x54, 1, b'9'][..], &framed(0, b"half")].concat();
     failed(&seen(vec![long], Then::Finish, json!({})).await, Reason::ResetTransfer);
 }
@@ -186,6 +189,7 @@ async fn a_server_hangs() {
     ] {
         failed(&seen(pieces, Then::Hang, json!({ "timeout": "700ms" })).await, reason);
     }
+
     let silent = tokio::net::UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
     let address = silent.local_addr().expect("its address");
     let seen = check_at(&Authority::new(), address, json!({ "timeout": "300ms" })).await;
@@ -205,6 +209,7 @@ async fn what_comes_is_not_http3() {
         let seen = seen(pieces, Then::Finish, json!({})).await;
         assert_eq!(seen.reason, Some(Reason::HttpMalformed), "{shown}: {seen:?}");
     }
+
     let authority = Authority::new();
     let nothing: Answer = Arc::new(|_, _| Box::pin(std::future::ready(())));
     let server = Server::new(&authority, "doq", nothing);
@@ -216,7 +221,7 @@ async fn what_comes_is_not_http3() {
 
 #[tokio::test]
 async fn a_head_never_ends() {
-    // The first announces a gigabyte of header.
+    // The start of a HEADERS frame that declares a length of 1 GiB.
     let endless = [&[1][..], &0xc000_0000_4000_0000_u64.to_be_bytes()].concat();
     for pieces in
         [vec![endless, vec![0; 8_192]], vec![INTERIM.to_vec()], vec![framed(0x21, &[0; 100])]]
@@ -232,6 +237,7 @@ async fn a_body_never_ends() {
     let long = seen(pieces, Then::Repeat, json!({ "timeout": "30s" })).await;
     ended(&long, Outcome::Ok, None);
     assert_eq!(long.body_bytes, 1024 * 1024);
+
     let flood = framed(0x21, &[0; 1_000]);
     let seen = seen(vec![OK.to_vec(), flood], Then::Repeat, json!({ "timeout": "30s" })).await;
     failed(&seen, Reason::HttpMalformed);
@@ -276,7 +282,7 @@ async fn a_connection_that_falls_silent_is_no_reset() {
     ] {
         let mut tls = authority.quic_config(&["good.test"]);
         tls.alpn_protocols = vec![b"h3".to_vec()];
-        // Both sides give a connection up when either would.
+        // QUIC uses the lower of the two peers' idle timeouts, so this also applies to the client.
         let mut transport = TransportConfig::default();
         let idle = Duration::from_millis(300).try_into().expect("an idle timeout");
         transport.max_idle_timeout(Some(idle));
@@ -303,6 +309,7 @@ async fn a_server_that_takes_no_connections_refuses() {
             incoming.refuse();
         }
     });
+
     let seen = check_at(&authority, address, json!({})).await;
     failed(&seen, Reason::ConnectRefused);
     assert_eq!(seen.message, format!("{address} refused the connection"));
@@ -322,6 +329,7 @@ async fn a_body_is_announced_with_its_length() {
         let endpoint =
             Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), local).expect("a free port");
         let address = endpoint.local_addr().expect("its address");
+
         let serving = tokio::spawn(async move {
             let connection = endpoint.accept().await.expect("a client").await.expect("QUIC");
             let below = h3_quinn::Connection::new(connection);
@@ -335,6 +343,7 @@ async fn a_body_is_announced_with_its_length() {
             drop(http.accept().await);
             told
         });
+
         let mut http = json!({ "version": "3", "method": method });
         if let Some(body) = body {
             http["body"] = json!(body);

@@ -1,4 +1,5 @@
-//! The digest login (RFC 7616), against a server that works the answer out itself.
+//! Tests Digest authentication (RFC 7616) against a server that computes the expected response
+//! independently.
 
 use crate::support::serving::{Server, check, ended, failed, header, ok, redirect};
 use hyperverge_protocol::outcome::{Outcome, Reason};
@@ -11,7 +12,8 @@ fn hash(text: &str) -> String {
     hex::encode(Sha256::digest(text))
 }
 
-/// Whether `request` answers [`ASKS`] for the user `mo` with the password `s,3`.
+/// Returns `true` if `request` has a valid response to [`CHALLENGE`] for user `mo` and password
+/// `s,3`.
 fn is_right(request: &str, method: &str, path: &str) -> bool {
     let Some(answer) = header(request, "authorization") else { return false };
     let field = |name: &str| {
@@ -45,7 +47,8 @@ async fn a_server_that_asks_for_a_digest_gets_one() {
         let more = json!({ "http": login("s,3"), "expect": { "body": "inside" } });
         ended(&check(&server.url(path), more).await, Outcome::Ok, None);
     }
-    // It is answered once.
+
+    // With a wrong password, the client gives up after one attempt.
     let seen = check(&server.url("/door?x=1"), json!({ "http": login("wrong") })).await;
     failed(&seen, Reason::Status);
     assert_eq!(seen.status, Some(401));

@@ -1,4 +1,4 @@
-//! `kind: dns` against name servers that misbehave, over UDP and TCP.
+//! Tests the DNS probe over UDP and TCP against misbehaving name servers.
 
 use crate::probe::name_server::{NameServer, answer, framed};
 use crate::support::serving::{Names, check_id, context_with, ended, failed, loopback};
@@ -33,7 +33,7 @@ async fn check(extra: Value) -> Observation {
     check_with(loopback(), extra).await
 }
 
-/// With a timeout short enough to wait for.
+/// Shortens the timeout, for checks that are expected to time out.
 fn briefly(mut extra: Value) -> Value {
     extra["timeout"] = json!("1s");
     extra
@@ -43,13 +43,14 @@ pub(crate) fn facts(seen: &Observation) -> &DnsFacts {
     seen.details.as_ref().and_then(|details| details.dns.as_ref()).expect("facts")
 }
 
-/// An address where nothing listens, for as long as the sockets are held.
+/// Returns an address that refuses connections for as long as the returned socket is held.
 pub(crate) fn deaf() -> (SocketAddr, TcpSocket) {
     loop {
         let socket = TcpSocket::new_v4().expect("a socket");
         socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
         let address = socket.local_addr().expect("its address");
-        // Free for UDP too, and nothing else takes it in the meantime: ports are handed out in turn.
+        // The port must be free for UDP too. Ports are allocated sequentially, so nothing else
+        // takes it during the test.
         if std::net::UdpSocket::bind(address).is_ok() {
             return (address, socket);
         }
@@ -92,16 +93,20 @@ async fn a_server_by_name_is_looked_up() {
             let server = format!("{host}:{}", server.address.port());
             json!({ "dns": { "server": server, "transport": transport } })
         };
+
         let seen = check_with(settings(), at("ns.test")).await;
         ended(&seen, Outcome::Ok, None);
         assert!(seen.phases.resolve.is_some(), "{seen:?}");
         let seen = check_with(settings(), at("inside.test")).await;
         ended(&seen, Outcome::Policy, Some(Reason::PolicyAddress));
         failed(&check_with(settings(), at("nowhere.test")).await, Reason::DnsNxdomain);
-        // Whom nobody finds cannot show what it does not serve.
+
+        // An unresolvable server fails even an inverted check, because the server was never
+        // queried.
         let mut inverted = at("nowhere.test");
         inverted["invert"] = json!(true);
         failed(&check_with(settings(), inverted).await, Reason::DnsNxdomain);
+
         let mut elsewhere = at("nowhere.test");
         elsewhere["network"] = json!({ "addresses": ["127.0.0.1"] });
         ended(&check_with(settings(), elsewhere).await, Outcome::Ok, None);
@@ -125,6 +130,7 @@ async fn an_answer_that_does_not_fit_is_asked_for_over_tcp() {
             message.answers = vec![Record::from_rdata(owner, 1, text)];
         }))]
     };
+
     let server = NameServer::new(cut, long).await;
     let mut monitor = asking(server.address, "udp");
     monitor["dns"]["record"] = json!("TXT");
@@ -133,6 +139,7 @@ async fn an_answer_that_does_not_fit_is_asked_for_over_tcp() {
     failed(&seen, Reason::DnsAnswer);
     assert!(facts(&seen).truncated && facts(&seen).answers[0].len() > 60_000);
     assert!(seen.phases.connect.is_some() && seen.phases.transfer.is_some());
+
     let deaf = NameServer::udp(cut).await;
     let seen = check(asking(deaf.address, "udp")).await;
     failed(&seen, Reason::ResetProcessing);
@@ -156,7 +163,8 @@ async fn silence_is_a_timeout_of_its_own() {
     let seen = check(briefly(asking(server.address, "udp"))).await;
     failed(&seen, Reason::DnsTimeout);
     assert!(seen.phases.processing.is_some(), "{seen:?}");
-    // Over TCP: connected by the kernel, and nobody accepts.
+
+    // Over TCP, the kernel completes the handshake but the server never accepts the connection.
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("its address");
     let seen = check(briefly(asking(address, "tcp"))).await;
@@ -221,7 +229,8 @@ async fn what_answers_another_question_is_not_taken_for_the_answer() {
             server.address
         )
     );
-    // A stream has no strangers on it.
+
+    // TCP can't receive stray messages, so a mismatch fails immediately.
     for wrong in [other_id as fn(&[u8]) -> Vec<u8>, other_name] {
         let server = NameServer::tcp(move |asked: &[u8]| vec![framed(&wrong(asked))]).await;
         failed(&check(asking(server.address, "tcp")).await, Reason::DnsMalformed);
@@ -279,6 +288,7 @@ async fn what_cannot_be_read_is_malformed_at_once() {
             assert_eq!(seen.reason, Some(Reason::DnsMalformed), "{what} {transport}: {seen:?}");
         }
     }
+
     let large = |asked: &[u8]| {
         let mut good = answer(asked, |_| {});
         good.resize(8_000, 0);
@@ -361,6 +371,7 @@ async fn a_server_that_refuses_edns_is_asked_without() {
             })]
         }
     };
+
     for code in [ResponseCode::FormErr, ResponseCode::NotImp] {
         let framing =
             move |asked: &[u8]| refusing(code)(asked).iter().map(|it| framed(it)).collect();
@@ -370,7 +381,8 @@ async fn a_server_that_refuses_edns_is_asked_without() {
             ended(&seen, Outcome::Ok, None);
             assert_eq!(facts(&seen).answers, ["192.0.2.1"]);
         }
-        // Who expects the refusal is answered with it.
+
+        // There is no retry if the monitor expects the error code.
         let mut monitor = asking(server.address, "udp");
         monitor["expect"] = json!({ "rcode": ["FORMERR", "NOTIMP"] });
         let seen = check(monitor).await;
@@ -409,6 +421,7 @@ async fn an_address_is_asked_about_by_its_name_in_arpa() {
         })]
     })
     .await;
+
     let mut monitor = asking(server.address, "udp");
     monitor["dns"]["record"] = json!("PTR");
     monitor["target"] = json!("192.0.2.7");

@@ -1,4 +1,4 @@
-//! `kind: dns` without a server of its own: the agent's host's are asked.
+//! Tests for DNS monitors that don't specify a server, and so use the host's name servers.
 
 use crate::probe::dns::{asking, check_with, deaf, facts, good, good_framed, monitor};
 use crate::probe::name_server::{NameServer, answer, framed};
@@ -15,7 +15,8 @@ use std::time::Duration;
 
 fn own(servers: &[SocketAddr]) -> ProbeSettings {
     ProbeSettings {
-        // The servers' own addresses are not allowed, and do not have to be.
+        // The policy excludes the name servers' addresses, because the host's servers are exempt
+        // from it.
         egress: egress(&["192.0.2.0/24"]),
         name_servers: Some(NameServers::new(servers.to_vec())),
         ..ProbeSettings::default()
@@ -26,7 +27,7 @@ fn asks_about_root(asked: &[u8]) -> bool {
     Message::from_vec(asked).expect("a question").queries[0].name().is_root()
 }
 
-/// An answer with this code and nothing else.
+/// Builds a response with the given code and no records.
 fn failing(asked: &[u8], code: ResponseCode) -> Vec<Vec<u8>> {
     vec![answer(asked, |message| {
         message.answers.clear();
@@ -49,12 +50,14 @@ async fn the_hosts_own_servers_are_asked_in_turn() {
         let seen = check_with(own(&[]), how.clone()).await;
         ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
     }
+
     let seen = check_with(own(&[silent.address, server.address]), json!({ "timeout": "3s" })).await;
     ended(&seen, Outcome::Ok, None);
     assert_eq!(seen.address, Some(server.address));
     let seen =
         check_with(own(&[silent.address, silent.address]), json!({ "timeout": "500ms" })).await;
     ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+
     let only_v6 = json!({ "network": { "family": "ipv6" } });
     let seen = check_with(own(&[server.address]), only_v6).await;
     ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
@@ -82,7 +85,7 @@ async fn own_servers_that_serve_nobody_accuse_no_target() {
     for code in [ResponseCode::Refused, ResponseCode::ServFail] {
         let useless = NameServer::udp(move |asked: &[u8]| failing(asked, code)).await;
         let well = NameServer::udp(good).await;
-        // That the next one is well says nothing of the one that answered.
+        // A healthy second server must not hide that the responding server is broken.
         for servers in [vec![useless.address], vec![useless.address, well.address]] {
             for expect in [json!({}), json!({ "rcode": [code_name(code)] })] {
                 let seen = check_with(own(&servers), json!({ "expect": expect })).await;
@@ -119,12 +122,12 @@ async fn a_doubt_about_own_servers_ends_with_the_check() {
     })
     .await;
     let check = check_with(own(&[server.address]), json!({ "timeout": "300ms" }));
-    // Less than the doubt would last by itself.
+    // One second is shorter than the health query's own timeout.
     let seen = tokio::time::timeout(Duration::from_secs(1), check).await.expect("an end");
     ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
 }
 
-/// Nothing of what the servers said.
+/// Asserts that the check was denied by policy and reveals nothing from the DNS response.
 fn tells_nothing(seen: &Observation) {
     ended(seen, Outcome::Policy, Some(Reason::PolicyAddress));
     assert!(seen.details.is_none() && seen.sample.is_empty() && seen.body_bytes == 0, "{seen:?}");
@@ -148,6 +151,7 @@ async fn an_address_that_may_not_be_checked_is_not_told() {
             vec![Record::from_rdata(name.clone(), 60, alias), v4(&inside, 10)]
         }),
     ];
+
     for (what, record, records) in ways {
         let says = move |asked: &[u8]| {
             answer(asked, |message| message.answers = records(message.queries[0].name()))
@@ -167,7 +171,9 @@ async fn an_address_that_may_not_be_checked_is_not_told() {
                 tells_nothing(&check_with(own(&[server.address]), more).await);
             }
         }
-        // Whoever asks a server that the policy allows gets what it tells everybody.
+
+        // Answers aren't filtered if the monitor explicitly queries a server that the policy
+        // allows.
         let mut named = asking(server.address, "udp");
         named["dns"]["record"] = json!(record);
         let seen = check_with(crate::support::serving::loopback(), named).await;
@@ -191,6 +197,7 @@ async fn whose_an_address_is_that_may_not_be_checked_is_not_asked() {
         })]
     })
     .await;
+
     let ask = |target: &str| json!({ "target": target, "dns": { "record": "PTR" } });
     for target in ["10.9.8.7", "fd00::1", "7.8.9.10.in-addr.arpa", "7.8.9.10.IN-ADDR.ARPA."] {
         let seen = check_with(own(&[server.address]), ask(target)).await;

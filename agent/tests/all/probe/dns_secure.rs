@@ -1,4 +1,4 @@
-//! `kind: dns` over TLS, HTTPS and QUIC against servers that misbehave.
+//! Tests the DNS probe over TLS, HTTPS and QUIC against misbehaving servers.
 
 use crate::probe::name_server::{answer, framed};
 use crate::probe::tls::https;
@@ -28,29 +28,29 @@ use tokio_rustls::server::TlsStream;
 
 const HOST: &str = "127.0.0.1";
 
-/// How a server deals with a question.
+/// How the mock server responds to a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Manner {
     Good,
-    /// Another question's answer.
+    /// Responds with the answer to a different query.
     Wrong,
     Garbage,
-    /// Ends the connection before it answers.
+    /// Closes the connection without responding.
     Leaves,
-    /// Ends it in the middle.
+    /// Closes the connection partway through the response.
     LeavesWithin,
     Hangs,
     HangsWithin,
-    /// A text in place of the address.
+    /// Responds with a TXT record instead of an address.
     Text,
-    /// https: says that there is no such page.
+    /// Returns HTTP 404 (DNS over HTTPS only).
     NotFound,
-    /// https: says that it is something else.
+    /// Returns the content type `text/html` (DNS over HTTPS only).
     Page,
 }
 
 impl Manner {
-    /// What is sent of the answer to the question `asked`.
+    /// Returns the response to `query`, or `None` if nothing should be sent.
     fn says(self, asked: &[u8]) -> Option<Vec<u8>> {
         match self {
             Self::Leaves | Self::Hangs => None,
@@ -67,7 +67,7 @@ impl Manner {
         }
     }
 
-    /// How much of `bytes` comes.
+    /// Returns the prefix of `bytes` that the server should send.
     fn part(self, bytes: &[u8]) -> &[u8] {
         match self {
             Self::LeavesWithin | Self::HangsWithin => &bytes[..bytes.len() - 5],
@@ -84,7 +84,7 @@ async fn check(address: SocketAddr, transport: &str, manner: Option<Manner>) -> 
     check_trusting(&Authority::new(), address, transport, manner).await
 }
 
-/// With a timeout short enough to wait for, where it will be waited for.
+/// Runs a check that trusts `ca`, using a short timeout if the server is expected to hang.
 async fn check_trusting(
     authority: &Authority,
     address: SocketAddr,
@@ -101,7 +101,7 @@ async fn check_trusting(
     probe::run(&context_with(settings), &spec, &check_id()).await
 }
 
-/// A server over TLS that deals with connections by `serve`.
+/// Starts a TLS server that handles each connection with `serve`.
 async fn secure<F>(
     authority: &Authority,
     serve: impl Fn(TlsStream<TcpStream>) -> F + Send + Sync + 'static,
@@ -147,6 +147,7 @@ async fn over_https(authority: &Authority, manner: Manner) -> Server {
                 assert_eq!((head.method.as_str(), head.uri.path()), ("POST", "/dns-query"));
                 assert_eq!(head.headers["content-type"], "application/dns-message");
                 let asked = body.data().await.expect("a question").expect("a question");
+
                 let (status, media_type) = match manner {
                     Manner::NotFound => (404, "text/plain"),
                     Manner::Page => (200, "text/html"),
@@ -159,6 +160,7 @@ async fn over_https(authority: &Authority, manner: Manner) -> Server {
                     respond.send_reset(h2::Reason::INTERNAL_ERROR);
                     return;
                 };
+
                 let head = ::http::Response::builder()
                     .status(status)
                     .header("content-type", media_type)
@@ -167,7 +169,8 @@ async fn over_https(authority: &Authority, manner: Manner) -> Server {
                 let mut sending = respond.send_response(head, false).expect("sent");
                 let part = Bytes::copy_from_slice(manner.part(&answer));
                 match manner {
-                    // Dropped unfinished, the stream is reset once what it holds is sent.
+                    // Dropping the unfinished stream resets it once the buffered data has been
+                    // sent.
                     Manner::LeavesWithin => sending.send_data(part, false).expect("sent"),
                     Manner::HangsWithin => {
                         sending.send_data(part, false).expect("sent");
@@ -181,7 +184,7 @@ async fn over_https(authority: &Authority, manner: Manner) -> Server {
     .await
 }
 
-/// A server over QUIC; it ends with its endpoint.
+/// Starts a DNS over QUIC server that runs for the lifetime of its endpoint.
 fn over_quic(authority: &Authority, manner: Manner) -> Endpoint {
     over_quic_with(authority, manner, TransportConfig::default())
 }
@@ -197,11 +200,13 @@ fn over_quic_with(authority: &Authority, manner: Manner, transport: TransportCon
         .with_single_cert(vec![certificate.der().clone()], key)
         .expect("a server");
     config.alpn_protocols = vec![b"doq".to_vec()];
+
     let config = QuicServerConfig::try_from(config).expect("QUIC");
     let mut config = quinn::ServerConfig::with_crypto(Arc::new(config));
     config.transport_config(Arc::new(transport));
     let endpoint = Endpoint::server(config, "127.0.0.1:0".parse().expect("an address"));
     let endpoint = endpoint.expect("an endpoint");
+
     let accepting = endpoint.clone();
     tokio::spawn(async move {
         while let Some(incoming) = accepting.accept().await {
@@ -227,7 +232,7 @@ fn over_quic_with(authority: &Authority, manner: Manner, transport: TransportCon
     endpoint
 }
 
-/// How each manner ends, over every transport.
+/// The expected failure reason for each server behaviour, on every transport.
 const MANNERS: [(Manner, Option<Reason>); 7] = [
     (Manner::Good, None),
     (Manner::Wrong, Some(Reason::DnsMalformed)),
@@ -243,6 +248,7 @@ fn ended_so(seen: &Observation, transport: &str, manner: Manner, reason: Option<
     assert_eq!(seen.reason, reason, "{transport} {manner:?}: {seen:?}");
     let outcome = if reason.is_some() { Outcome::Fail } else { Outcome::Ok };
     ended(seen, outcome, reason);
+
     let phases = seen.phases;
     assert!(
         phases.tls.is_some() && phases.processing.is_some(),
@@ -299,7 +305,7 @@ async fn a_connection_that_falls_silent_is_no_reset() {
     for (manner, reason) in
         [(Manner::Hangs, Reason::DnsTimeout), (Manner::HangsWithin, Reason::TimeoutTransfer)]
     {
-        // Both sides give a connection up when either would.
+        // QUIC uses the lower of the two peers' idle timeouts, so this also applies to the client.
         let mut transport = TransportConfig::default();
         let idle = std::time::Duration::from_millis(300).try_into().expect("an idle timeout");
         transport.max_idle_timeout(Some(idle));
@@ -360,6 +366,7 @@ async fn a_server_that_does_not_shake_hands_runs_out_of_time_there() {
     for transport in ["tls", "https"] {
         failed(&check(silent.address, transport, None).await, Reason::TimeoutTls);
     }
+
     let deaf = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
     let address = deaf.local_addr().expect("its address");
     failed(&check(address, "quic", None).await, Reason::TimeoutTls);

@@ -1,4 +1,4 @@
-//! `kind: domain` against a registry with recorded answers.
+//! Tests the domain probe against a mock registry that serves recorded RDAP responses.
 
 use crate::support::serving::{Server, answer, check, check_id, ended, failed, loopback};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
@@ -7,7 +7,7 @@ use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::probes::domain;
 use serde_json::json;
 
-/// As Verisign's server answered for google.com, without its entities and notices.
+/// Verisign's RDAP response for google.com, with the entities and notices removed.
 const RECORDED: &str = r#"{"objectClassName":"domain","handle":"2138514_DOMAIN_COM-VRSN","ldhName":"GOOGLE.COM",
     "status":["client delete prohibited","client transfer prohibited","server update prohibited"],
     "events":[{"eventAction":"registration","eventDate":"1997-09-15T04:00:00Z"},
@@ -29,6 +29,7 @@ async fn ask(name: &str, end: &str, days: (u32, u32)) -> Observation {
             _ => answer("404 Not Found", "", r#"{"errorCode":404}"#),
         })
         .await;
+
     let options =
         json!({ "server": server.url("/com/v1/"), "expect_days": days.0, "warn_days": days.1 });
     check(name, json!({ "kind": "domain", "interval": "1h", "domain": options })).await
@@ -42,9 +43,10 @@ async fn a_registration_that_ends_is_told_in_time() {
     let shown = serde_json::to_value(seen.details.as_ref().expect("details")).expect("JSON");
     assert_eq!(shown["domain"]["expires"], far);
     assert!(shown["domain"]["days_left"].as_i64() > Some(300_000), "{shown}");
+
     let ends = Some(Reason::Of(&domain::ENDS));
     failed(&ask("google.com", "2020-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::ENDS));
-    // The recorded date is less than ten years ahead.
+    // This expiry date is within the ten-year warning threshold.
     ended(
         &ask("google.com", "2028-09-13T23:00:00-05:00", (0, 3_650)).await,
         Outcome::Degraded,

@@ -1,4 +1,4 @@
-//! Which server of several fails.
+//! Tests that results identify which of a target's servers failed.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -12,13 +12,14 @@ use serde_json::json;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpListener;
 
-/// The address and the reason of each failed address.
+/// Returns each failed address with its failure reason.
 fn failures(seen: &Observation) -> Vec<(&str, &str)> {
     let all = seen.details.iter().flat_map(|details| &details.failed_addresses);
     all.map(|one| (one.address.as_str(), one.reason.as_str())).collect()
 }
 
-/// 127.0.0.1 is healthy, nobody listens on 127.0.0.2, and 127.0.0.3 answers 502.
+/// Starts servers such that 127.0.0.1 is healthy, 127.0.0.2 refuses connections and 127.0.0.3
+/// returns 502.
 async fn servers() -> (Server, String) {
     let healthy = Server::saying(ok("")).await;
     let broken = TcpListener::bind(("127.0.0.3", healthy.address.port())).await.unwrap();

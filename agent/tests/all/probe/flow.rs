@@ -1,10 +1,10 @@
-//! `kind: flow` against a small shop.
+//! Tests the flow probe against a mock shop.
 
 use crate::support::serving::{Server, answer, check, ended, failed, header};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 
-/// Signs in with a cookie and a token, and wants both.
+/// Starts a server that issues a cookie and a token at login, and requires both afterwards.
 async fn shop() -> Server {
     Server::answering(|request| {
         let first = request.lines().next().unwrap_or_default();
@@ -73,7 +73,8 @@ async fn the_step_that_fails_is_named() {
     }
 }
 
-/// The shop's answer has the secret. Each flow would show it in the message of an assertion.
+/// Each response contains a secret that would appear in the assertion's message if it weren't
+/// redacted.
 #[tokio::test]
 async fn message_shows_no_received_secret() {
     let get = |assert: &str, take: Value| json!({ "name": "b", "path": "/", "assert": [assert], "take": take });

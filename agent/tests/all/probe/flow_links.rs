@@ -1,10 +1,11 @@
-//! Steps that follow a link, that have a schema, and whose answer is evidence.
+//! Tests for flow steps that follow links, validate schemas and record response samples.
 
 use crate::support::serving::{Server, answer, check, ended, failed, header, ok};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use serde_json::{Value, json};
 
-/// `/v2/orders` gives `link`, in which `OWN` is its own host.
+/// Runs a flow whose second step follows the `link` returned by `/v2/orders`. `OWN` in the link is
+/// replaced with the server's host.
 async fn follow(link: &'static str, mut second: Value) -> Observation {
     let server = Server::answering(move |request| match request.split(' ').nth(1) {
         Some("/v2/orders") => {
@@ -15,7 +16,8 @@ async fn follow(link: &'static str, mut second: Value) -> Observation {
         _ => answer("404 Not Found", "", "no such page"),
     })
     .await;
-    (second["name"], second["url"]) = (json!("second"), json!("{{next}}"));
+    second["name"] = json!("second");
+    second["url"] = json!("{{next}}");
     let first = json!({ "name": "first", "path": "/v2/orders", "take": { "next": "response.json().next" } });
     let steps = json!([first, second, { "name": "third", "path": "/v2/orders" }]);
     check(&server.url("/"), json!({ "kind": "flow", "flow": { "steps": steps } })).await

@@ -1,4 +1,4 @@
-//! Steps on other hosts, repeated steps, clean-up, placeholders, schemas and measurements.
+//! Tests for cross-host steps, retries, clean-up, placeholders, schemas and measurements in flows.
 
 use crate::support::serving::{Server, answer, check, ended, failed, header, ok};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 
 type Log = Arc<Mutex<Vec<String>>>;
 
-/// Answers with the number of its requests so far.
+/// Starts a server that responds with the number of requests it has received.
 async fn counting() -> (Server, Log) {
     let heard = Log::default();
     let log = Arc::clone(&heard);
@@ -32,7 +32,8 @@ fn paths(log: &Log) -> Vec<String> {
 }
 
 async fn flow(server: &Server, steps: Value, mut more: Value) -> Observation {
-    (more["kind"], more["flow"]) = (json!("flow"), json!({ "steps": steps }));
+    more["kind"] = json!("flow");
+    more["flow"] = json!({ "steps": steps });
     check(&server.url("/"), more).await
 }
 

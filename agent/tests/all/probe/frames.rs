@@ -1,4 +1,4 @@
-//! HTTP/2 servers that hang, reset, flood and babble, frame by frame.
+//! Frame-level tests against HTTP/2 servers that hang, reset, flood or send invalid data.
 
 use crate::support::serving::{Server, check, ended, failed};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-// RFC 9113, section 6.
+// Frame types and flags from RFC 9113, section 6.
 const DATA: u8 = 0;
 const HEADERS: u8 = 1;
 const PRIORITY: u8 = 2;
@@ -31,13 +31,15 @@ fn settings() -> Vec<u8> {
     frame(SETTINGS, 0, 0, &[])
 }
 
-/// A literal header that is not indexed (RFC 7541, section 6.2.2), below 127 bytes each.
+/// Encodes a literal header without indexing (RFC 7541, section 6.2.2). The name and value must
+/// each be under 127 bytes.
 fn literal(name: &str, value: &str) -> Vec<u8> {
     let length = |text: &str| u8::try_from(text.len()).expect("a short text");
     [&[0, length(name)], name.as_bytes(), &[length(value)], value.as_bytes()].concat()
 }
 
-/// `:status: 200` out of the static table, and `more`.
+/// Builds a HEADERS frame containing `:status: 200` from the static table, followed by
+/// `extra_headers`.
 fn head(flags: u8, more: &[u8]) -> Vec<u8> {
     frame(HEADERS, END_HEADERS | flags, 1, &[&[0x88], more].concat())
 }
@@ -46,16 +48,16 @@ fn data(flags: u8, bytes: &[u8]) -> Vec<u8> {
     frame(DATA, flags, 1, bytes)
 }
 
-/// How a script ends.
+/// What the server does after sending its scripted response.
 #[derive(Clone, Copy)]
 enum Then {
     Close,
     Hang,
-    /// Sends the last piece again and again.
+    /// Repeats the last chunk indefinitely.
     Repeat,
 }
 
-/// Reads the request's first bytes, then sends the pieces.
+/// Starts a server that reads the start of the request and then sends `chunks`.
 async fn sending(pieces: Vec<Vec<u8>>, then: Then) -> Server {
     let pieces = Arc::new(pieces);
     Server::raw(move |mut stream| {
@@ -122,6 +124,7 @@ async fn a_good_answer_in_any_shape() {
         ended(&seen, Outcome::Ok, None);
         assert_eq!(seen.body_bytes, 8);
     }
+
     let none = seen(vec![settings(), head(END_STREAM, &[])], Then::Hang, json!({})).await;
     ended(&none, Outcome::Ok, None);
 }
@@ -151,6 +154,7 @@ async fn the_request_is_one_of_http2() {
         }
     })
     .await;
+
     let expected = format!(
         "POST http://{}/a?b=c 5 None None Some(\"shop/eu-west/42\") Some(\"5\")",
         server.address
@@ -205,6 +209,7 @@ async fn what_comes_is_not_http2() {
         let seen = seen(vec![text.into()], Then::Close, json!({})).await;
         failed(&seen, Reason::HttpVersion);
     }
+
     let push = frame(PUSH_PROMISE, END_HEADERS, 1, &[0, 0, 0, 2, 0x82]);
     for pieces in [
         vec![b"SSH-2.0-OpenSSH_9.6\r\n".to_vec()],
@@ -246,7 +251,7 @@ async fn a_head_never_ends() {
         }
         pieces.push(flood);
         let seen = seen(pieces, Then::Repeat, json!({ "timeout": "30s" })).await;
-        // Whoever says so first: the meter, or h2 with its own limits.
+        // The reason depends on whether the meter's limit or h2's limit is reached first.
         assert!(
             matches!(seen.reason, Some(Reason::HttpHeadersTooLarge | Reason::HttpMalformed)),
             "{kind}: {seen:?}"
@@ -256,7 +261,7 @@ async fn a_head_never_ends() {
 
 #[tokio::test]
 async fn a_list_that_unfolds_is_not_kept() {
-    // One entry of 4 KiB into the dynamic table, then references to it.
+    // Add a 4 KiB entry to the dynamic table, and then reference it many times.
     let value = [&[0x7f, 0xa1, 0x1e][..], &[b'x'; 4_000]].concat();
     let entry = [&[0x40, 1, b'x'][..], &value].concat();
     let block = [&[0x88][..], &entry, &[0xbe; 12_000]].concat();
@@ -277,10 +282,12 @@ async fn a_body_never_ends() {
     let seen_of = |flood: Vec<u8>| async {
         seen(vec![settings(), head(0, &[]), flood], Then::Repeat, json!({ "timeout": "30s" })).await
     };
-    // Past what it was allowed (RFC 9113, section 6.9.1).
+
+    // This exceeds the flow control window (RFC 9113, section 6.9.1).
     let greedy = seen_of(data(0, &[b'x'; 8_192])).await;
     failed(&greedy, Reason::HttpMalformed);
     assert!(greedy.body_bytes <= 1024 * 1024);
+
     let padding = [&[255][..], &[0; 255]].concat();
     for flood in [
         data(0, b""),
@@ -308,6 +315,7 @@ async fn a_body_drips() {
         }
     })
     .await;
+
     let more = json!({ "http": { "version": "2" }, "timeout": "400ms" });
     let seen = check(&server.url("/"), more).await;
     failed(&seen, Reason::TimeoutTransfer);

@@ -1,10 +1,10 @@
-//! A failed answer keeps its headers, without cookies and secrets.
+//! Tests that failed checks record the response headers, with cookies and secrets removed.
 
 use crate::support::serving::{Server, answer, check, header};
 use hyperverge_protocol::outcome::{Details, Observation};
 use serde_json::json;
 
-/// The headers as they arrive at the control plane.
+/// Returns the recorded headers as the control plane would receive them.
 fn kept(seen: &Observation) -> Vec<String> {
     let sent = seen.details.as_ref().map(|details| Details::from_wire(&details.to_wire()));
     let headers = sent.and_then(|details| details.http).unwrap_or_default().headers;
@@ -57,6 +57,7 @@ async fn secrets_that_the_server_echoes_are_redacted_also_where_they_are_cut() {
         answer("500 Oops", &(headers.join("\r\n") + "\r\n"), "")
     })
     .await;
+
     let headers = json!({ "X-Key": "s3cret?2", "X-Tenant": "s3cret-tenant-1" });
     let http = json!({ "headers": headers, "auth": { "bearer": "s3cret-3" } });
     let kept = kept(&check(&server.url("/"), json!({ "http": http })).await);

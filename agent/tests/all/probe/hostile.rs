@@ -1,4 +1,4 @@
-//! Servers that refuse, reset, hang, flood and babble.
+//! Tests against HTTP/1 servers that refuse connections, reset, hang, flood or send invalid data.
 
 use crate::support::serving::{
     Server, answer, check, check_id, context, context_with, ended, failed, loopback, monitor, ok,
@@ -23,12 +23,12 @@ fn hurried() -> Value {
     json!({ "timeout": "300ms" })
 }
 
-/// Closes with a reset instead of a FIN.
+/// Makes the stream close with an RST instead of a FIN.
 fn reset(stream: &TcpStream) {
     socket2::SockRef::from(stream).set_linger(Some(Duration::ZERO)).expect("a socket option");
 }
 
-/// A server that reads the request, sends `text` and then keeps quiet.
+/// Starts a server that reads the request, sends `text` and then hangs.
 async fn hung_after(text: &'static str) -> Server {
     Server::raw(move |mut stream| async move {
         read_request(&mut stream).await;
@@ -38,13 +38,13 @@ async fn hung_after(text: &'static str) -> Server {
     .await
 }
 
-/// A server that reads the request, sends `text` and then resets or closes.
+/// Starts a server that reads the request, sends `text` and then closes or resets the connection.
 async fn gone_after(text: &'static str, by_reset: bool) -> Server {
     Server::raw(move |mut stream| async move {
         read_request(&mut stream).await;
         stream.write_all(text.as_bytes()).await.expect("a client");
         if by_reset {
-            // Else the reset could overtake what was just written.
+            // Wait for the client, so that the reset doesn't discard the data just written.
             stream.readable().await.ok();
             reset(&stream);
         }
@@ -54,10 +54,11 @@ async fn gone_after(text: &'static str, by_reset: bool) -> Server {
 
 #[tokio::test]
 async fn nobody_listens() {
-    // Bound and never listening, so that the port is ours and refuses.
+    // Bind without listening, so that the port is reserved but refuses connections.
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let address = socket.local_addr().expect("its address");
+
     let seen = check(&format!("http://{address}/"), json!({})).await;
     failed(&seen, Reason::ConnectRefused);
     assert_eq!(seen.message, format!("{address} refused the connection"));
@@ -71,7 +72,7 @@ async fn a_connection_is_never_accepted() {
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let listener = socket.listen(0).expect("a listener");
     let address = listener.local_addr().expect("its address");
-    // Once its queue is full, the kernel drops further handshakes.
+    // Fill the accept queue, so that the kernel drops further handshakes.
     let mut queue = Vec::new();
     while let Ok(stream) =
         tokio::time::timeout(Duration::from_millis(200), TcpStream::connect(address)).await
@@ -79,6 +80,7 @@ async fn a_connection_is_never_accepted() {
         queue.push(stream.expect("a place in the queue"));
         assert!(queue.len() < 64, "the queue never filled");
     }
+
     let seen = check(&format!("http://{address}/"), hurried()).await;
     failed(&seen, Reason::TimeoutConnect);
     assert_eq!(seen.message, "not done within 300ms: the time ran out while connecting");
@@ -88,12 +90,14 @@ async fn a_connection_is_never_accepted() {
 async fn the_connection_goes_before_the_first_byte() {
     let closing = gone_after("", false).await;
     failed(&check(&closing.url("/"), json!({})).await, Reason::ResetProcessing);
+
     let resetting = Server::raw(|mut stream| async move {
         read_request(&mut stream).await;
         reset(&stream);
     })
     .await;
     failed(&check(&resetting.url("/"), json!({})).await, Reason::ResetProcessing);
+
     let rude = Server::raw(|stream| async move { reset(&stream) }).await;
     let seen = check(&rude.url("/"), json!({})).await;
     assert!(
@@ -114,6 +118,7 @@ async fn the_connection_goes_after_the_first_byte() {
         let server = gone_after(text, false).await;
         failed(&check(&server.url("/"), json!({})).await, Reason::ResetTransfer);
     }
+
     let half = "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf";
     let server = Server::raw(move |mut stream| async move {
         read_request(&mut stream).await;
@@ -241,6 +246,7 @@ async fn an_odd_header_is_not_the_end_of_an_answer() {
         let next = json!({ "expect": { "body": "fine", "headers": { "x-next": "1" } } });
         ended(&check(&server.url("/"), next).await, Outcome::Ok, None);
     }
+
     let folded = answer("200 OK", "X-Policy: a;\r\n\t b\r\nServer : x\r\n", "");
     let server = Server::saying(folded).await;
     let read = json!({ "expect": { "headers": { "x-policy": "a; b", "server": "x" } } });
@@ -285,6 +291,7 @@ async fn name_servers_and_handshakes_hang() {
     let seen = probe::run(&context, &monitor("http://a.test/", hurried()), &check_id()).await;
     failed(&seen, Reason::TimeoutResolve);
     assert!(seen.phases.resolve.is_some() && seen.phases.connect.is_none());
+
     let server = Server::raw(|stream| async move {
         std::future::pending::<()>().await;
         drop(stream);
@@ -301,7 +308,7 @@ async fn a_host_that_stalled_blames_nobody() {
     let spec = monitor(&server.url("/"), json!({ "timeout": "100ms" }));
     let check_id = check_id();
     let stall = async {
-        // The runtime has this one thread: nothing else runs meanwhile.
+        // The runtime is single-threaded, so spinning here blocks the check.
         tokio::task::yield_now().await;
         let began = monotonic();
         while began.elapsed() < Duration::from_millis(1_300) {
@@ -326,6 +333,7 @@ async fn a_hung_target_delays_no_other() {
             tokio::spawn(async move { waiting.run(&context, &check_id()).await })
         })
         .collect();
+
     let began = monotonic();
     for _ in 0..20 {
         ended(&check(&good.url("/"), json!({})).await, Outcome::Ok, None);
@@ -338,7 +346,7 @@ async fn a_hung_target_delays_no_other() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Whatever bytes come back, a check ends with an observation of the target.
+    /// Any response must produce a result for the target, rather than a panic or an agent fault.
     #[test]
     fn no_answer_panics(
         head in prop_oneof![Just(""), Just("HTTP/1.1 200 OK\r\n"), Just("HTTP/1.1 302 F\r\nLocation: ")],
@@ -372,6 +380,7 @@ async fn many_small_headers_are_no_fault_until_they_are_very_many() {
     let server = Server::saying(with(900)).await;
     let more = json!({ "expect": { "headers": { "x-899": "899" } } });
     ended(&check(&server.url("/"), more).await, Outcome::Ok, None);
+
     let server = Server::saying(with(1_100)).await;
     failed(&check(&server.url("/"), json!({})).await, Reason::HttpHeadersTooLarge);
 }

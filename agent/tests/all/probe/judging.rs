@@ -1,4 +1,4 @@
-//! What a monitor expects of an answer, rule by rule and in their order.
+//! Tests each response expectation, and the order in which expectations are evaluated.
 
 use crate::support::serving::{Server, answer, check, ended, failed, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};
@@ -10,13 +10,16 @@ async fn a_body_must_not_hold_a_text_and_must_match_a_pattern() {
     let judged = async |expect: Value| check(&server.url("/"), json!({ "expect": expect })).await;
     ended(&judged(json!({ "body_without": "down" })).await, Outcome::Ok, None);
     ended(&judged(json!({ "body_regex": "errors: [0-9]+$" })).await, Outcome::Ok, None);
+
     let held = judged(json!({ "body_without": "errors" })).await;
     failed(&held, Reason::Body);
     assert_eq!(held.message, r#"the body contains the forbidden text "errors""#);
     assert_eq!(held.sample, b"state: up, errors: 12");
+
     let unmatched = judged(json!({ "body_regex": "errors: [0-9]$" })).await;
     failed(&unmatched, Reason::Body);
     assert_eq!(unmatched.message, r#"the body does not match "errors: [0-9]$""#);
+
     let other = json!({ "body": "state", "body_without": "down", "body_regex": "^state: (up|ok)" });
     ended(&judged(other).await, Outcome::Ok, None);
 }
@@ -28,9 +31,11 @@ async fn a_header_must_be_there_and_match() {
         check(&server.url("/"), json!({ "expect": { "headers": headers } })).await
     };
     ended(&judged(json!({ "X-Cache": "^HIT$", "content-length": "." })).await, Outcome::Ok, None);
+
     let missing = judged(json!({ "ETag": "." })).await;
     failed(&missing, Reason::Header);
     assert_eq!(missing.message, "the answer has no header etag");
+
     let other = judged(json!({ "x-cache": "^STALE" })).await;
     failed(&other, Reason::Header);
     assert_eq!(other.message, "the header x-cache does not match its expected pattern");
@@ -49,6 +54,7 @@ async fn an_assertion_sees_the_answer() {
     ] {
         ended(&judged(source).await, Outcome::Ok, None);
     }
+
     let seen = judged(r#"response.json().status == "ok""#).await;
     failed(&seen, Reason::Assertion);
     assert_eq!(
@@ -56,13 +62,14 @@ async fn an_assertion_sees_the_answer() {
         r#"`response.json().status == "ok"` is false: response.json().status is "degraded""#
     );
     assert_eq!(seen.sample, body.as_bytes());
+
     let html = Server::saying(ok("<html>")).await;
     let seen = check(&html.url("/"), json!({ "assert": ["response.json().a == 1"] })).await;
     failed(&seen, Reason::Assertion);
     assert!(seen.message.contains("the body is not JSON"), "{}", seen.message);
 }
 
-/// The first rule that is broken is the one that is named.
+/// Fixes one expectation at a time, and checks that the first remaining failure is reported.
 #[tokio::test]
 async fn rules_are_judged_in_their_order() {
     let server = Server::saying(answer("500 Oh no", "Server: test\r\n", "text")).await;
@@ -75,6 +82,7 @@ async fn rules_are_judged_in_their_order() {
         let more = json!({ "expect": expect, "assert": ["1 == 2"] });
         check(&server.url("/"), more).await
     };
+
     let reasons = [
         ("status", json!(["204"]), Reason::Status, "answered 500, expected 204"),
         ("status", json!(["500"]), Reason::Header, "the header server"),

@@ -1,4 +1,4 @@
-//! The probes against real servers, most of which misbehave.
+//! Tests the probes against local servers, most of which misbehave deliberately.
 
 mod answers;
 mod bodies;

@@ -1,4 +1,5 @@
-//! A connection to MySQL ends with a login, since the server blocks who hangs up before it.
+//! Tests that checks of a MySQL port attempt a login, because MySQL blocks hosts that disconnect
+//! before logging in.
 
 use crate::support::serving::{check_id, context_with, ended, loopback};
 use hyperverge_agent::probe;
@@ -8,7 +9,7 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// The port that it is known by, at an address that no other server of this host has.
+/// The standard MySQL port, on a loopback address that no other local server uses.
 const AT: &str = "127.30.6.1:3306";
 
 async fn say(stream: &mut TcpStream, number: u8, payload: &[u8]) {
@@ -32,15 +33,18 @@ async fn a_login_is_gone_through_to_its_end() {
         let (mut stream, _) = listener.accept().await.expect("a client");
         let greeting = [b"\x0a8.0.36\0", &[1, 0, 0, 0][..], b"challeng\0", &[0xff, 0xff]].concat();
         say(&mut stream, 0, &greeting).await;
+
         let (number, login) = hear(&mut stream).await;
-        // Without TLS, with the protocol of version 4.1 and the name of a plugin.
+        // The capability flags must include protocol 4.1 and plugin authentication, but not TLS.
         assert_eq!((number, login[0], login[1], login[2]), (1, 0x09, 0x82, 0x08));
         assert!(login[32..].starts_with(b"hyperverge-agent\0\0\0mysql_native_password\0"));
+
         say(&mut stream, 2, b"\xfecaching_sha2_password\0challenge").await;
         assert_eq!(hear(&mut stream).await, (3, Vec::new()));
         say(&mut stream, 4, b"\xff\x15\x04Access denied").await;
         assert_eq!(stream.read(&mut [0; 9]).await.expect("its end"), 0);
     });
+
     let spec = json!({ "name": "a", "kind": "tcp", "target": AT });
     let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("a monitor");
     let seen = probe::run(&context_with(loopback()), &spec, &check_id()).await;

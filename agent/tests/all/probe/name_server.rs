@@ -1,4 +1,4 @@
-//! A name server that says exactly what a test wants, over UDP and TCP.
+//! A scriptable mock name server for UDP and TCP.
 
 use hickory_resolver::proto::op::Message;
 use hickory_resolver::proto::rr::rdata::A;
@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::task::JoinHandle;
 
-/// Lives as long as the test holds it.
+/// A mock name server that stops when dropped.
 pub(crate) struct NameServer {
     pub(crate) address: SocketAddr,
     tasks: Vec<JoinHandle<()>>,
@@ -23,19 +23,20 @@ impl Drop for NameServer {
     }
 }
 
-/// What goes back for the bytes of a question.
+/// A function that maps an encoded query to the messages to send in response.
 pub(crate) trait Answers: Fn(&[u8]) -> Vec<Vec<u8>> + Send + Sync + 'static {}
 impl<F: Fn(&[u8]) -> Vec<Vec<u8>> + Send + Sync + 'static> Answers for F {}
 
 impl NameServer {
-    /// Each datagram is answered with the datagrams that `udp` makes of it, each
-    /// message over TCP with the bytes that `tcp` makes of it, as they are; then
-    /// the connection is closed.
+    /// Starts a server with separate handlers for UDP and TCP queries.
+    ///
+    /// The TCP handler's output is sent without adding any framing, and the connection is then
+    /// closed.
     pub(crate) async fn new(udp: impl Answers, tcp: impl Answers) -> Self {
         loop {
             let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
             let address = listener.local_addr().expect("its address");
-            // The same number may be taken for UDP.
+            // Retry with another port if this one is already in use for UDP.
             let Ok(socket) = UdpSocket::bind(address).await else { continue };
             let tasks = vec![
                 tokio::spawn(serve_datagrams(socket, udp)),
@@ -45,12 +46,12 @@ impl NameServer {
         }
     }
 
-    /// Over UDP alone.
+    /// Starts a server that responds only over UDP.
     pub(crate) async fn udp(udp: impl Answers) -> Self {
         Self::new(udp, |_: &[u8]| Vec::new()).await
     }
 
-    /// Over TCP alone.
+    /// Starts a server that responds only over TCP.
     pub(crate) async fn tcp(tcp: impl Answers) -> Self {
         Self::new(|_: &[u8]| Vec::new(), tcp).await
     }
@@ -82,7 +83,8 @@ async fn serve_stream(mut stream: TcpStream, answers: Arc<impl Answers>) {
     }
 }
 
-/// The answer to the question `asked`: `192.0.2.1`, after `change`.
+/// Builds a response to `query` with the address `192.0.2.1`, and applies `modify` before encoding
+/// it.
 pub(crate) fn answer(asked: &[u8], change: impl FnOnce(&mut Message)) -> Vec<u8> {
     let mut message = Message::from_vec(asked).expect("a question").into_response();
     let owner = message.queries[0].name().clone();
@@ -91,7 +93,7 @@ pub(crate) fn answer(asked: &[u8], change: impl FnOnce(&mut Message)) -> Vec<u8>
     message.to_vec().expect("an answer")
 }
 
-/// A message as it goes over a stream.
+/// Adds the two-byte length prefix used by DNS over stream transports.
 pub(crate) fn framed(message: &[u8]) -> Vec<u8> {
     let length = u16::try_from(message.len()).expect("a message");
     [&length.to_be_bytes(), message].concat()

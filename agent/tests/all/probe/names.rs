@@ -1,4 +1,4 @@
-//! The system resolver against a real name server on loopback.
+//! Tests the system resolver against a name server on the loopback interface.
 
 use crate::support::serving::{
     Server, check_id, context_with, ended, failed, loopback, monitor, ok,
@@ -18,11 +18,12 @@ use std::time::Duration;
 use tokio::net::{TcpSocket, UdpSocket};
 use tokio::sync::mpsc;
 
-/// What the name server knows: a code, and records of the type that was asked for.
+/// Returns the test zone's response code and records for a query, or `None` to drop the query.
 fn zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>)> {
     let a = |text: &str| RData::A(A(text.parse().expect("an address")));
     let aaaa = |text: &str| RData::AAAA(AAAA(text.parse().expect("an address")));
     let alias = |to: &str| RData::CNAME(CNAME(Name::from_ascii(to).expect("a name")));
+
     let text = name.to_ascii().to_ascii_lowercase();
     let (code, records) = match (text.trim_end_matches('.'), kind) {
         (
@@ -42,7 +43,7 @@ fn zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>)> {
         ("alias.test", _) => (ResponseCode::NoError, vec![alias("inside.test.")]),
         ("inside.test", RecordType::A) => (ResponseCode::NoError, vec![a("10.0.0.1")]),
         (ring, _) if ring.starts_with("ring") => {
-            // Eight names, each an alias of the next.
+            // A CNAME loop of eight names.
             let number: u32 = ring[4..5].parse().expect("a digit");
             (ResponseCode::NoError, vec![alias(&format!("ring{}.test.", (number + 1) % 8))])
         }
@@ -68,12 +69,12 @@ fn record(name: &Name, data: RData) -> Record {
     Record::from_rdata(name.clone(), 0, data)
 }
 
-/// Answers from [`zone`] until the test is over.
+/// Starts a name server that serves [`test_zone`] until the test ends.
 async fn name_server() -> SocketAddr {
     serving(zone).await
 }
 
-/// Answers as `zone` says until the test is over.
+/// Starts a name server that answers queries using `zone` until the test ends.
 async fn serving(
     zone: impl Fn(&Name, RecordType) -> Option<(ResponseCode, Vec<Record>)> + Send + 'static,
 ) -> SocketAddr {
@@ -85,6 +86,7 @@ async fn serving(
             let Ok(asked) = Message::from_vec(&buffer[..length]) else { continue };
             let query = asked.queries[0].clone();
             let Some((code, records)) = zone(query.name(), query.query_type()) else { continue };
+
             let mut answer = Message::response(asked.metadata.id, asked.metadata.op_code);
             answer.metadata.response_code = code;
             answer.metadata.recursion_available = true;
@@ -97,7 +99,7 @@ async fn serving(
     address
 }
 
-/// Resolves by asking `server` alone.
+/// Returns a context that uses `server` as its only name server.
 fn asking(server: SocketAddr, mut by: ConnectionConfig) -> ProbeContext {
     by.port = server.port();
     let server = NameServerConfig::new(server.ip(), true, vec![by]);
@@ -130,12 +132,12 @@ async fn a_name_is_looked_up_and_reached() {
 async fn each_trouble_with_a_name_has_its_reason() {
     let context = asking(name_server().await, ConnectionConfig::udp());
     for (name, reason) in [
-        // Nobody was heard of yet; that they answer others is found out meanwhile.
+        // There has been no response yet, so this case relies on the health query.
         ("silent.test", Reason::TimeoutResolve),
         ("none.test", Reason::DnsNxdomain),
         ("empty.test", Reason::DnsNoAddress),
         ("broken.test", Reason::DnsServfail),
-        // No IPv6 address, and the server of the other ones failed.
+        // There is no AAAA record, and the A query returns SERVFAIL.
         ("half.test", Reason::DnsServfail),
         ("refused.test", Reason::DnsRefused),
         ("silent.test", Reason::TimeoutResolve),
@@ -150,7 +152,7 @@ async fn each_trouble_with_a_name_has_its_reason() {
 async fn name_servers_of_ours_that_are_silent_accuse_no_target() {
     let silent = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
     let context = asking(silent.local_addr().expect("its address"), ConnectionConfig::udp());
-    // Nobody is asked for this one, so its answer shows nothing of them.
+    // `.invalid` is resolved locally, so this result must not mark the servers as healthy.
     failed(&check_name(&context, "a.invalid", 80).await, Reason::DnsNxdomain);
     let seen = check_name(&context, "good.test", 80).await;
     ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
@@ -161,7 +163,7 @@ async fn name_servers_of_ours_that_serve_nobody_accuse_no_target() {
     for code in [ResponseCode::Refused, ResponseCode::ServFail] {
         let names = serving(move |_, _| Some((code, Vec::new()))).await;
         let context = asking(names, ConnectionConfig::udp());
-        // The second time somebody was heard, but nobody was served.
+        // Check twice, because the first error response must not mark the servers as healthy.
         for _ in 0..2 {
             let seen = check_name(&context, "good.test", 80).await;
             ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
@@ -174,11 +176,13 @@ async fn name_servers_of_ours_that_serve_others_accuse_the_one_name() {
     for (name, reason) in
         [("refused.test", Reason::DnsRefused), ("broken.test", Reason::DnsServfail)]
     {
-        // Nobody was heard of yet.
+        // Use a new resolver, which has no recorded responses.
         let context = asking(name_server().await, ConnectionConfig::udp());
         failed(&check_name(&context, name, 80).await, reason);
     }
-    // Whoever was served lately shows it too, even where the root is refused.
+
+    // A recent valid response also marks the servers as healthy, even if they refuse the root
+    // query.
     let names = serving(|name, kind| match name.is_root() {
         true => Some((ResponseCode::Refused, Vec::new())),
         false => zone(name, kind),
@@ -207,7 +211,7 @@ async fn a_lost_question_fails_nobody_who_asks_the_same() {
     let server = Server::saying(ok("")).await;
     let (lost, mut losses) = mpsc::unbounded_channel();
     let seen_kinds = Mutex::new(BTreeSet::new());
-    // The first question about each type is lost.
+    // Drop the first query for each record type.
     let names = serving(move |name, kind| {
         if seen_kinds.lock().expect("the types").insert(kind.to_string()) {
             lost.send(kind).expect("the test waits");
@@ -217,10 +221,12 @@ async fn a_lost_question_fails_nobody_who_asks_the_same() {
     })
     .await;
     let context = asking(names, ConnectionConfig::udp());
-    // Time stands still for as long as this thread waits, so that nothing is asked again.
+
+    // A running blocking task stops the paused clock from auto-advancing, which prevents retries.
     let (go_on, wait) = std::sync::mpsc::channel::<()>();
     let waits = tokio::task::spawn_blocking(move || wait.recv());
     tokio::time::pause();
+
     let port = server.address.port();
     let unlucky = check_name(&context, "good.test", port);
     let other = async {
@@ -233,6 +239,7 @@ async fn a_lost_question_fails_nobody_who_asks_the_same() {
         seen = other => ended(&seen, Outcome::Ok, None),
         seen = unlucky => panic!("nobody answered that one: {seen:?}"),
     }
+
     drop(go_on);
     assert!(waits.await.is_ok_and(|waited| waited.is_err()));
 }
@@ -242,7 +249,8 @@ async fn a_search_list_is_for_names_with_few_dots() {
     let server = Server::saying(ok("")).await;
     let port = server.address.port();
     let names = name_server().await;
-    // As Docker and Kubernetes write it: by default a single dot makes a name whole.
+    // Use the settings that Docker and Kubernetes write. By default, one dot makes a name fully
+    // qualified.
     for (ndots, dotted) in [(1, Err(Reason::DnsNxdomain)), (5, Ok(()))] {
         let mut by = ConnectionConfig::udp();
         by.port = names.port();
@@ -253,6 +261,7 @@ async fn a_search_list_is_for_names_with_few_dots() {
         options.ndots = ndots;
         let resolver = Arc::new(SystemResolver::with_config(config, options));
         let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback() });
+
         for name in ["good", "good.test", "good.test."] {
             ended(&check_name(&context, name, port).await, Outcome::Ok, None);
         }
@@ -278,7 +287,7 @@ async fn an_alias_leads_no_further_than_its_address_may() {
 
 #[tokio::test]
 async fn name_servers_of_ours_that_are_gone_accuse_no_target() {
-    // By TCP, where the refusal is heard; by UDP a dead server is mere silence.
+    // Use TCP so that the connection is refused. Over UDP, the query would just time out.
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let context = asking(socket.local_addr().expect("its address"), ConnectionConfig::tcp());

@@ -1,4 +1,4 @@
-//! `kind: ntp` against time servers that answer as a test says.
+//! Tests the NTP probe against mock time servers.
 
 use crate::probe::name_server::NameServer as Datagrams;
 use crate::support::serving::{check, check_id, context_with, ended, failed, loopback, monitor};
@@ -16,7 +16,8 @@ const RECEIVED: usize = 32;
 const SENT: usize = 40;
 const ORIGIN: usize = 24;
 
-/// The answer to `question` by a server with stratum 1 whose clock is `ahead` seconds ahead.
+/// Builds a stratum 1 server's response to `query`, with a clock that is `ahead_secs` seconds
+/// ahead.
 fn answer(question: &[u8], ahead: i64) -> Vec<u8> {
     assert_eq!((question.len(), question[0]), (48, 0x23), "version 4, mode 3");
     let mut message = vec![0; 48];
@@ -24,6 +25,7 @@ fn answer(question: &[u8], ahead: i64) -> Vec<u8> {
     message[1] = 1;
     message[12..15].copy_from_slice(b"GPS");
     message[ORIGIN..ORIGIN + 8].copy_from_slice(&question[SENT..]);
+
     let now = clock::wall();
     let seconds = now.as_secs().checked_add_signed(ahead + 2_208_988_800).expect("a time") as u32;
     let fraction = (u64::from(now.subsec_nanos()) << 32) / 1_000_000_000;
@@ -42,7 +44,7 @@ async fn ask(server: &Datagrams, more: Value) -> Observation {
     check(&server.address.to_string(), spec).await
 }
 
-/// What the API shows of a check.
+/// Returns the check's NTP details as they appear in the API.
 fn shown(seen: &Observation) -> Value {
     let details = seen.details.as_ref().expect("details");
     serde_json::to_value(details).expect("JSON")["ntp"].clone()
@@ -70,6 +72,7 @@ async fn a_clock_that_is_off_fails_or_warns() {
         assert!(seen.message.contains(side), "{}", seen.message);
         let offset_us = shown(&seen)["offset_us"].as_i64().expect("a number");
         assert!((offset_us - ahead * 1_000_000).abs() < 5_000_000, "{offset_us}");
+
         let seen = ask(&server, json!({ "ntp": { "warn": { "offset": "30s" } } })).await;
         ended(&seen, Outcome::Degraded, Some(Reason::Of(&ntp::TOO_FAR_OFF)));
         ended(&ask(&server, json!({})).await, Outcome::Ok, None);
@@ -115,7 +118,7 @@ async fn a_server_without_a_time_says_why() {
     }
 }
 
-/// Each datagram is no answer to our question, for another reason.
+/// Returns datagrams that are each an invalid response to `query` in a different way.
 fn strays(question: &[u8]) -> Vec<Vec<u8>> {
     let (mut other_origin, mut other_mode) = (answer(question, 0), answer(question, 0));
     other_origin[ORIGIN] ^= 1;
@@ -129,6 +132,7 @@ async fn only_an_answer_to_the_question_counts() {
     let seen = ask(&server, json!({ "timeout": "200ms" })).await;
     failed(&seen, Reason::Of(&ntp::MALFORMED));
     assert!(seen.message.contains("sent 4 datagram(s)"), "{}", seen.message);
+
     let server = Datagrams::udp(|question: &[u8]| {
         let mut all = strays(question);
         all.push(answer(question, 0));
@@ -149,6 +153,7 @@ async fn a_late_answer_is_too_slow() {
             drop(socket.send_to(&answer(&question, 0), from).await);
         }
     });
+
     let slow = json!({ "kind": "ntp", "expect": { "latency": "50ms" } });
     failed(&check(&target, slow).await, Reason::Latency);
     serving.abort();
@@ -159,6 +164,7 @@ async fn silence_is_a_timeout_and_a_closed_port_a_refusal() {
     let silent = Datagrams::udp(|_: &[u8]| Vec::new()).await;
     let seen = ask(&silent, json!({ "timeout": "100ms" })).await;
     failed(&seen, Reason::TimeoutProcessing);
+
     let closed = ReservedPort::reserve().expect("a free port");
     let target = closed.address();
     failed(&check(&target, json!({ "kind": "ntp" })).await, Reason::ConnectRefused);

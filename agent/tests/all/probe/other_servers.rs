@@ -1,4 +1,4 @@
-//! Servers that are not of the monitor's kind, or send more than a check reads.
+//! Tests against servers that use the wrong protocol or send more than a check reads.
 
 use crate::support::serving::{Server, answer, check, ended, failed, header, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};

@@ -1,4 +1,4 @@
-//! Where a probe may not go, however it is asked to.
+//! Tests that probes can't reach addresses denied by the egress policy.
 
 use crate::support::serving::{
     Names, Server, check, check_id, context_with, egress, ended, failed, loopback, monitor, ok,
@@ -18,7 +18,7 @@ fn refused(seen: &Observation) {
     assert!(seen.address.is_none() && seen.phases.connect.is_none(), "{seen:?}");
 }
 
-/// A server that counts who connects.
+/// Starts a server that counts its connections.
 async fn counting() -> (Server, Arc<AtomicUsize>) {
     let count = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&count);
@@ -41,6 +41,7 @@ async fn private_addresses_are_refused_unless_listed() {
         refused(&check_in(&strict, &format!("http://{host}:{port}/")).await);
     }
     assert_eq!(connects.load(SeqCst), 0);
+
     for host in ["127.0.0.1", "127.1", "[::ffff:127.0.0.1]", "localhost", "a.localhost."] {
         let seen = check(&format!("http://{host}:{port}/"), json!({})).await;
         ended(&seen, Outcome::Ok, None);
@@ -59,16 +60,18 @@ async fn one_bad_address_refuses_the_name() {
     ]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback() });
     let target = |name: &str| format!("http://{name}.test:{}/", server.address.port());
+
     for name in ["mixed", "metadata", "mapped", "nat64"] {
         let seen = check_in(&context, &target(name)).await;
         refused(&seen);
-        // What stands behind a name here is nothing to whoever made the monitor.
+        // The message must not reveal the resolved address to the monitor's author.
         let message = format!(
             "{name}.test resolves to an address that this agent's host does not allow ([egress])"
         );
         assert_eq!((seen.message, seen.address), (message, None));
     }
     assert_eq!(connects.load(SeqCst), 0);
+
     let seen = check_in(&context, &target("good")).await;
     ended(&seen, Outcome::Ok, None);
     assert!(seen.phases.resolve.is_some());
@@ -89,7 +92,7 @@ async fn a_name_that_is_rebound_is_judged_again() {
 #[tokio::test]
 async fn the_next_address_is_tried_when_one_refuses() {
     let (server, _) = counting().await;
-    // Nothing listens on this port of the other addresses.
+    // Only 127.0.0.1 has a listener on this port.
     let resolver = Names::of(&[("dual.test", &[&["127.0.0.9", "127.0.0.1", "::1"]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback() });
     let seen = check_in(&context, &format!("http://dual.test:{}/", server.address.port())).await;

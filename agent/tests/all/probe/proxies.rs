@@ -1,4 +1,4 @@
-//! Through proxies, most of which misbehave.
+//! Tests for checks that use HTTP and SOCKS5 proxies, including misbehaving proxies.
 
 use crate::probe::tls::serve_tls;
 use crate::support::certificates::Authority;
@@ -24,7 +24,7 @@ fn through(scheme: &str, proxy: &Server, more: Value) -> Value {
     json!({ "http": http })
 }
 
-/// A TLS server that says "safe" once.
+/// Starts an HTTPS server that responds with "safe" and then closes the connection.
 async fn safe(authority: &Authority) -> Server {
     let acceptor = authority.acceptor(&["good.test", "127.0.0.1"]);
     Server::raw(move |stream| {
@@ -41,7 +41,7 @@ async fn safe(authority: &Authority) -> Server {
     .await
 }
 
-/// Reads a head and no byte more.
+/// Reads the request headers without consuming any data after them.
 async fn read_head(stream: &mut (impl AsyncRead + Unpin)) -> String {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
@@ -53,7 +53,7 @@ async fn read_head(stream: &mut (impl AsyncRead + Unpin)) -> String {
     String::from_utf8_lossy(&head).into_owned()
 }
 
-/// Connects to `behind`, whatever it was asked for, and notes what that was.
+/// Logs a CONNECT request and tunnels to `upstream`, ignoring the requested host.
 async fn tunnel(mut stream: impl AsyncRead + AsyncWrite + Unpin, behind: SocketAddr, log: Log) {
     let head = read_head(&mut stream).await;
     log.lock().expect("the log").push(head);
@@ -69,7 +69,7 @@ async fn connecting(behind: SocketAddr) -> (Server, Log) {
     (server, log)
 }
 
-/// A SOCKS5 proxy with user and password, and what it was asked for.
+/// Starts a SOCKS5 proxy that requires a username and password. Also returns its request log.
 async fn socks(behind: SocketAddr) -> (Server, Log) {
     let log = Log::default();
     let noted = Arc::clone(&log);
@@ -80,6 +80,7 @@ async fn socks(behind: SocketAddr) -> (Server, Log) {
             stream.write_all(&[5, 2]).await.expect("a client");
             assert_eq!(&read::<11>(&mut stream).await, b"\x01\x02mo\x06s:cret");
             stream.write_all(&[1, 0]).await.expect("a client");
+
             let [_, _, _, kind] = read::<4>(&mut stream).await;
             let mut address =
                 vec![
@@ -90,6 +91,7 @@ async fn socks(behind: SocketAddr) -> (Server, Log) {
             let port = stream.read_u16().await.expect("a port");
             let address = String::from_utf8_lossy(&address).into_owned();
             log.lock().expect("the log").push(format!("{kind} {address} {port}"));
+
             let mut target = TcpStream::connect(behind).await.expect("the target");
             let reply = [&[5, 0, 0, 3, 4][..], b"host", &[0, 80]].concat();
             stream.write_all(&reply).await.expect("a client");
@@ -127,10 +129,12 @@ async fn a_plain_request_names_the_whole_url() {
         if request.contains("/moved") { redirect(302, "/next?q=1") } else { ok("from afar") }
     })
     .await;
-    // Nobody here knows the name: the proxy does.
+
+    // The agent can't resolve this name, so it must leave resolution to the proxy.
     let seen = check("http://far.test:81/moved", through("http", &proxy, json!({}))).await;
     ended(&seen, Outcome::Ok, None);
     assert_eq!((seen.address, seen.redirects), (Some(proxy.address), 1));
+
     let asked = log.lock().expect("the log").clone();
     assert!(asked[0].starts_with("GET http://far.test:81/moved HTTP/1.1\r\n"), "{asked:?}");
     assert!(asked[1].starts_with("GET http://far.test:81/next?q=1 HTTP/1.1\r\n"), "{asked:?}");
@@ -152,13 +156,15 @@ async fn a_tunnel_hides_everything_but_the_host() {
     let seen = check_in(&context, "https://good.test/path?token=1", more.clone()).await;
     ended(&seen, Outcome::Ok, None);
     assert!(seen.phases.tls.is_some() && seen.certificate_expires_s.is_some(), "{seen:?}");
+
     let asked = log.lock().expect("the log").pop().expect("a request");
     assert_eq!(
         asked,
         "CONNECT good.test:443 HTTP/1.1\r\nHost: good.test:443\r\n\
          Proxy-Authorization: Basic bW86czpjcmV0\r\n\r\n"
     );
-    // The certificate is still the target's, and still verified.
+
+    // The target's certificate is still verified through the tunnel.
     let seen = check_in(&context, "https://other.test/", more).await;
     failed(&seen, Reason::TlsWrongHost);
 }
@@ -179,10 +185,12 @@ async fn a_proxy_may_speak_tls_itself() {
         }
     })
     .await;
+
     let mut more = through("https", &proxy, json!({}));
     more["expect"] = json!({ "body": "safe" });
     let seen = check_in(&trusting(&authority), "https://good.test/", more.clone()).await;
     ended(&seen, Outcome::Ok, None);
+
     let stranger = Authority::new();
     let seen = check_in(&trusting(&stranger), "https://good.test/", more).await;
     failed(&seen, Reason::Proxy);
@@ -230,7 +238,8 @@ async fn a_proxy_that_refuses_is_named() {
         failed(&seen, Reason::Proxy);
         assert_eq!(seen.message, format!("the proxy {} {says}", proxy.address));
     }
-    // A plain request that the proxy itself answers so.
+
+    // A 407 response to a forwarded plaintext request is also a proxy failure.
     let proxy = Server::saying(answer("407 Authenticate", "", "")).await;
     let seen = check("http://far.test/", through("http", &proxy, json!({}))).await;
     failed(&seen, Reason::Proxy);
@@ -285,22 +294,27 @@ async fn a_proxy_that_hangs_runs_into_the_timeout() {
         more["timeout"] = json!("300ms");
         let seen = check_in(&trusting(&authority), "https://good.test/", more.clone()).await;
         failed(&seen, Reason::TimeoutConnect);
-        // Nor does that show that the target cannot be reached.
+
+        // An inverted check fails too, because a proxy timeout doesn't show that the target is
+        // down.
         more["invert"] = json!(true);
         let seen = check_in(&trusting(&authority), "https://good.test/", more).await;
         failed(&seen, Reason::TimeoutConnect);
     }
-    // A proxy that would speak TLS, and does not.
+
+    // An HTTPS proxy that never completes the TLS handshake.
     let proxy = Server::raw(|stream| async move {
         let _held = stream;
         std::future::pending::<()>().await;
     })
     .await;
     let mut more = through("https", &proxy, json!({}));
-    (more["timeout"], more["invert"]) = (json!("300ms"), json!(true));
+    more["timeout"] = json!("300ms");
+    more["invert"] = json!(true);
     let seen = check_in(&trusting(&authority), "https://good.test/", more).await;
     failed(&seen, Reason::TimeoutTls);
-    // Bound and never listening, so that the port is ours and refuses.
+
+    // Bind without listening, so that the port is reserved but refuses connections.
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let address = socket.local_addr().expect("its address");
@@ -324,6 +338,7 @@ async fn neither_proxy_nor_target_may_be_a_refused_address() {
         redirect(302, "http://10.0.0.1/")
     })
     .await;
+
     let refused = |seen: &Observation| ended(seen, Outcome::Policy, Some(Reason::PolicyAddress));
     for target in ["http://10.0.0.1/", "http://[fd00::1]/", "https://192.168.1.1:8443/"] {
         for scheme in ["http", "socks5"] {
@@ -331,11 +346,14 @@ async fn neither_proxy_nor_target_may_be_a_refused_address() {
         }
     }
     assert!(log.lock().expect("the log").is_empty());
-    // Where a redirect leads is judged too.
+
+    // The policy also applies to redirect targets.
     refused(&check("http://far.test/", through("http", &proxy, json!({}))).await);
     assert_eq!(log.lock().expect("the log").len(), 1);
+
     let strict = context_with(ProbeSettings { egress: egress(&[]), ..loopback() });
     refused(&check_in(&strict, "http://far.test/", through("http", &proxy, json!({}))).await);
+
     let named = json!({ "http": { "proxy": "http://inside.test:3128" } });
     let resolver = Names::of(&[("inside.test", &[&["127.0.0.1", "10.0.0.1"]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback() });

@@ -1,12 +1,12 @@
-//! Redirects: followed by rule, or not at all.
+//! Tests for following and rejecting redirects.
 
 use crate::support::serving::{Server, check, ended, failed, header, ok, redirect};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
 
-/// A server that redirects `/` to `location` and answers everything else with
-/// 200; and what it was asked.
+/// Starts a server that redirects `/` to `location` and returns 200 for other paths. Also returns
+/// its request log.
 async fn redirecting(status: u16, location: &str) -> (Server, Arc<Mutex<Vec<String>>>) {
     let asked = Arc::new(Mutex::new(Vec::new()));
     let (log, location) = (Arc::clone(&asked), location.to_owned());
@@ -22,7 +22,7 @@ async fn redirecting(status: u16, location: &str) -> (Server, Arc<Mutex<Vec<Stri
     (server, asked)
 }
 
-/// A server that notes what it was asked and answers 200.
+/// Starts a server that logs each request and returns 200.
 async fn listening() -> (Server, Arc<Mutex<Vec<String>>>) {
     redirecting(200, "").await
 }
@@ -37,6 +37,7 @@ async fn a_location_may_be_relative_or_whole() {
         let last = asked.lock().expect("the log").pop().expect("a request");
         assert!(!last.contains("part"), "a fragment is never sent: {last}");
     }
+
     let (there, _) = listening().await;
     let (server, _) = redirecting(308, &there.url("/whole")).await;
     let seen = check(&server.url("/"), json!({ "expect": { "body": "there" } })).await;
@@ -107,7 +108,7 @@ async fn a_location_must_keep_the_rules_of_a_target() {
 
 #[tokio::test]
 async fn a_location_in_another_charset_leads_to_its_bytes() {
-    // `listening` takes text, and these are none.
+    // The shared server helpers take strings, but these locations aren't valid UTF-8.
     let redirecting_to = async |location: &'static [u8]| {
         let asked = Arc::new(Mutex::new(Vec::new()));
         let log = Arc::clone(&asked);
@@ -121,10 +122,11 @@ async fn a_location_in_another_charset_leads_to_its_bytes() {
         .await;
         (server, asked)
     };
+
     for (location, path) in [
         (&b"/caf\xe9?q=\xfc%20x"[..], "/caf%E9?q=%FC%20x"),
         (b"/\xff\xfe", "/%FF%FE"),
-        // Text in UTF-8, and then it is not.
+        // Valid UTF-8 followed by an invalid byte.
         (b"/\xc3\xa9/\xe9", "/%C3%A9/%E9"),
         ("/caf\u{e9}".as_bytes(), "/caf%C3%A9"),
     ] {
@@ -133,7 +135,8 @@ async fn a_location_in_another_charset_leads_to_its_bytes() {
         ended(&seen, Outcome::Ok, None);
         assert_eq!(*asked.lock().expect("the log"), ["/", path]);
     }
-    // No name is made of such bytes.
+
+    // Invalid UTF-8 isn't allowed in the host name.
     let (server, _) = redirecting_to(b"http://caf\xe9.test/").await;
     failed(&check(&server.url("/"), json!({})).await, Reason::RedirectInvalid);
 }
@@ -193,12 +196,14 @@ async fn only_harmless_headers_go_to_another_origin() {
     let (server, asked) = redirecting(302, &there.url("/next")).await;
     ended(&check(&server.url("/"), json!({ "http": secret })).await, Outcome::Ok, None);
     assert_eq!(asked.lock().expect("the log")[0].matches("hunter2").count(), 4);
+
     let request = heard.lock().expect("the log").pop().expect("a request");
     assert!(!request.contains("hunter2"), "{request}");
     assert_eq!(header(&request, "user-agent").as_deref(), Some("Acme/1"));
     assert_eq!(header(&request, "accept").as_deref(), Some("application/json"));
     assert_eq!(header(&request, "host"), Some(there.address.to_string()));
-    // Within the origin they stay.
+
+    // A same-origin redirect keeps the headers.
     let (server, asked) = redirecting(302, "/next").await;
     ended(&check(&server.url("/"), json!({ "http": secret })).await, Outcome::Ok, None);
     assert_eq!(asked.lock().expect("the log")[1].matches("hunter2").count(), 4);
@@ -233,9 +238,11 @@ async fn a_way_back_does_not_bring_the_headers_back() {
     })
     .await;
     *back.lock().expect("set") = server.url("/home");
+
     let http = json!({ "headers": { "Authorization": "hunter2" } });
     let seen = check(&server.url("/"), json!({ "http": http })).await;
     ended(&seen, Outcome::Ok, None);
+
     let asked = asked.lock().expect("the log");
     assert!(asked[0].contains("hunter2"));
     for (request, path) in asked[1..].iter().zip(["/home", "/end"]) {

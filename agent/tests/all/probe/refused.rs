@@ -1,5 +1,5 @@
-//! Hosts that no probe reaches, however they are written and wherever they come
-//! from: as a target, as where a redirect leads, as an address to use, as a proxy.
+//! Tests that denied hosts are unreachable in any notation, whether used as a target, redirect
+//! location, fixed address or proxy.
 
 use crate::support::serving::{
     Names, Server, check, check_id, context, context_with, ended, loopback, monitor, redirect,
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
-/// As they would stand behind `http://`.
+/// Denied hosts, written as they would appear after `http://`.
 const HOSTS: &[&str] = &[
     "[::ffff:169.254.169.254]",
     "[::ffff:a9fe:a9fe]",
@@ -58,7 +58,7 @@ const HOSTS: &[&str] = &[
     "/10.0.0.1",
 ];
 
-/// These are loopback, which the tests' context may reach; another may not.
+/// Loopback hosts, which the test context allows but the default policy denies.
 const LOOPBACK: &[&str] = &[
     "127.0.0.1",
     "127.1",
@@ -85,12 +85,12 @@ const TEXTS: &[&str] = &[
     "http://h:99999/",
 ];
 
-/// A monitor that nobody checked.
+/// Deserialises a monitor without validating it.
 fn unchecked(spec: &Value) -> MonitorSpec {
     serde_json::from_value(spec.clone()).expect("a monitor's shape")
 }
 
-/// The check ended here, by a rule, before anything was connected to.
+/// Asserts that the check was blocked by policy or validation before making any connection.
 #[track_caller]
 fn stayed_here(seen: &Observation, what: &str) {
     let by_rule = matches!(
@@ -108,6 +108,7 @@ async fn as_a_target() {
     let targets = HOSTS.iter().map(|host| (&context, format!("http://{host}/")));
     let loopback = LOOPBACK.iter().map(|host| (&strict, format!("http://{host}/")));
     let texts = TEXTS.iter().map(|text| (&context, (*text).to_owned()));
+
     for (context, target) in targets.chain(loopback).chain(texts) {
         for http in [json!({}), json!({ "version": "3" }), json!({ "proxy": "http://127.0.0.1:9" })]
         {
@@ -125,11 +126,12 @@ async fn as_a_target() {
 async fn as_where_a_redirect_leads() {
     let hosts = HOSTS.iter().map(|host| format!("http://{host}/"));
     let relative = HOSTS.iter().map(|host| format!("//{host}/"));
-    // `//host` is a good location; `http:///x` and a backslash are repaired as
-    // browsers do, and what comes out is a host that is judged like any other.
+    // Skip URLs that are acceptable as locations: `//host` is valid, and `http:///x` and
+    // backslashes are normalised as in browsers. The resulting host is then checked as usual.
     let repaired = |text: &str| ["//host", "///x", "\\"].iter().any(|part| text.contains(part));
     let texts = TEXTS.iter().filter(|text| !repaired(text));
     let texts = texts.map(|text| (*text).to_owned());
+
     for location in hosts.chain(relative).chain(texts) {
         let asked = Arc::new(AtomicUsize::new(0));
         let count = Arc::clone(&asked);
@@ -139,6 +141,7 @@ async fn as_where_a_redirect_leads() {
             redirect(302, &away)
         })
         .await;
+
         let seen = check(&server.url("/"), json!({})).await;
         let refused = matches!(
             (seen.outcome, seen.reason),

@@ -1,11 +1,11 @@
-//! What a check sends.
+//! Tests for the requests that HTTP checks send.
 
 use crate::support::serving::{Server, check, ended, header, ok};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
 
-/// The request that a monitor of a path makes.
+/// Runs a check of `path` and returns the request that the server received.
 async fn request_of(path: &str, http: Value) -> String {
     let heard = Arc::new(Mutex::new(String::new()));
     let log = Arc::clone(&heard);
@@ -16,6 +16,7 @@ async fn request_of(path: &str, http: Value) -> String {
     .await;
     let seen = check(&server.url(path), json!({ "http": http })).await;
     ended(&seen, Outcome::Ok, None);
+
     let heard = heard.lock().expect("the log").clone();
     let first = heard.lines().nth(1).map(str::to_ascii_lowercase);
     assert_eq!(first, Some(format!("host: {}", server.address)));
@@ -41,6 +42,7 @@ async fn a_monitor_may_override_or_drop_it() {
     assert_eq!(header(&request, "user-agent").as_deref(), Some("mine"));
     assert_eq!(header(&request, "accept").as_deref(), Some("text/html"));
     assert_eq!(header(&request, "x-hyperverge-check"), None);
+
     let request =
         request_of("/", json!({ "headers": { "User-Agent": "", "X-Hyperverge-Check": "mine" } }))
             .await;
@@ -53,6 +55,7 @@ async fn a_body_goes_with_its_length() {
     let request = request_of("/", json!({ "method": "POST", "body": "{\"a\": \"é\"}" })).await;
     assert!(request.starts_with("POST / HTTP/1.1\r\n") && request.ends_with("{\"a\": \"é\"}"));
     assert_eq!(header(&request, "content-length").as_deref(), Some("11"));
+
     let request = request_of("/", json!({ "method": "DELETE" })).await;
     assert!(request.starts_with("DELETE / HTTP/1.1\r\n"), "{request}");
     assert_eq!(header(&request, "content-length"), None);
@@ -75,6 +78,7 @@ async fn nothing_secret_is_in_a_message() {
     let seen = check(&server.url("/hunter2?key=hunter2"), json!({ "http": http })).await;
     assert_eq!(seen.reason, Some(Reason::Status));
     assert!(!seen.message.contains("hunter2"), "{}", seen.message);
+
     let target = server.url("/hunter2?key=hunter2");
     drop(server);
     let seen = check(&target, json!({ "http": http })).await;

@@ -1,4 +1,4 @@
-//! By which addresses a target is reached.
+//! Tests for address family selection and fixed addresses.
 
 use crate::support::serving::{
     Names, Server, check, check_id, context_with, ended, failed, loopback, monitor, ok, redirect,
@@ -19,10 +19,12 @@ async fn a_family_is_kept_to() {
     let names: &[(&str, &[&[&str]])] = &[("dual.test", &[&["::1", "127.0.0.1"]])];
     let seen = check_knowing(names, &target, json!({ "network": { "family": "ipv4" } })).await;
     ended(&seen, Outcome::Ok, None);
-    // Nobody listens on ::1, and the other address is not tried.
+
+    // Nothing listens on `::1`, and the check must not fall back to IPv4.
     let seen = check_knowing(names, &target, json!({ "network": { "family": "ipv6" } })).await;
     assert_ne!(seen.outcome, Outcome::Ok, "{seen:?}");
     assert!(seen.address.is_none_or(|address| address.is_ipv6()), "{seen:?}");
+
     let names: &[(&str, &[&[&str]])] = &[("dual.test", &[&["127.0.0.1"]])];
     let seen = check_knowing(names, &target, json!({ "network": { "family": "ipv6" } })).await;
     failed(&seen, Reason::DnsNoAddress);
@@ -46,6 +48,7 @@ async fn addresses_stand_in_for_looking_the_name_up() {
     let seen = check(&target, at("127.0.0.1")).await;
     ended(&seen, Outcome::Ok, None);
     assert_eq!((seen.address, seen.phases.resolve), (Some(server.address), None));
+
     for refused in ["10.0.0.1", "::ffff:10.0.0.1", "64:ff9b::a00:1"] {
         let seen = check(&target, at(refused)).await;
         ended(&seen, Outcome::Policy, Some(Reason::PolicyAddress));
@@ -62,6 +65,7 @@ async fn addresses_are_for_the_targets_host_alone() {
         _ => redirect(302, &away),
     })
     .await;
+
     let target = format!("http://nowhere.test:{}/", server.address.port());
     let names: &[(&str, &[&[&str]])] = &[("away.test", &[&["127.0.0.1"]])];
     let more = json!({ "network": { "addresses": ["127.0.0.1"] }, "expect": { "body": "there" } });

@@ -1,4 +1,4 @@
-//! Servers that say everything back: no secret of a monitor may be in a result.
+//! Tests that a monitor's secrets never appear in results, even if the server echoes them.
 
 use crate::support::serving::{Server, answer, check, failed};
 use base64::Engine;
@@ -61,6 +61,7 @@ async fn what_a_server_says_back_is_blotted_out() {
         |request| answer("200 OK", "", &format!("{}{request}", ".".repeat(700))),
         |request| answer("200 OK", "", &json!({ "you said": request.lines().last() }).to_string()),
     ];
+
     for way in ways {
         let server = Server::answering(way).await;
         for auth in [&bearer, &basic] {
@@ -88,6 +89,7 @@ async fn what_an_assertion_shows_is_blotted_out_even_where_it_is_cut() {
         )
     })
     .await;
+
     let assert = r#"response.headers["x-echo"] + response.json().a + response.json().b == "b""#;
     let (path, spec) =
         monitor(json!({ "bearer": "bearer-s3cret-4" }), json!({ "assert": [assert] }));
@@ -101,11 +103,12 @@ async fn what_an_assertion_shows_is_blotted_out_even_where_it_is_cut() {
 #[tokio::test]
 async fn a_body_of_any_language_is_blotted_out() {
     let server = Server::answering(|request| {
-        // As a login that failed shows what it was given: by itself.
+        // Echo only the password, as a failed login page might.
         let found = request.find("s3cret-pa55").map(|at| &request[at..at + 11]);
         answer("401 No", "", &format!("login failed for carol with {}", found.unwrap_or("nothing")))
     })
     .await;
+
     for body in [
         r#"{"query": "mutation { login(user: \"carol\", p: \"s3cret-pa55\") { id } }"}"#,
         "--b\r\nContent-Disposition: form-data; name=\"p\"\r\n\r\ns3cret-pa55\r\n--b--\r\n",

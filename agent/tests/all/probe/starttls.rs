@@ -1,4 +1,4 @@
-//! The dialogues before TLS, each with a server that plays its part, and `kind: tls`.
+//! Tests STARTTLS negotiation and the TLS probe against scripted servers.
 
 use crate::probe::tcp::check;
 use crate::probe::tls::{serve_tls, trusting};
@@ -9,7 +9,7 @@ use serde_json::json;
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// What a server says first, and then after each thing that the client says.
+/// A server's greeting, followed by its reply to each client message.
 type Part = &'static [&'static [u8]];
 
 const MYSQL: &[u8] =
@@ -19,7 +19,7 @@ const MYSQL_PLAIN: &[u8] =
 const LDAP_GO: &[u8] = b"\x30\x0c\x02\x01\x01\x78\x07\x0a\x01\x00\x04\x00\x04\x00";
 const LDAP_NO: &[u8] = b"\x30\x0c\x02\x01\x01\x78\x07\x0a\x01\x34\x04\x00\x04\x00";
 
-/// Plays `part`; then shakes hands if it got that far.
+/// Starts a server that follows `script` and then, if `start_tls` is set, performs a TLS handshake.
 async fn playing(authority: &Authority, part: Part, then_tls: bool) -> Server {
     let acceptor = Arc::new(authority.acceptor(&["good.test"]));
     Server::raw(move |mut stream| {
@@ -33,7 +33,8 @@ async fn playing(authority: &Authority, part: Part, then_tls: bool) -> Server {
                 drop(stream.write_all(line).await);
             }
             if then_tls {
-                // MySQL's client answers the greeting and goes on at once.
+                // A MySQL client starts the handshake right after its TLS request, so read only
+                // that request.
                 if part.first() == Some(&MYSQL) {
                     drop(stream.read_exact(&mut said[..36]).await);
                 }
@@ -62,6 +63,7 @@ async fn every_protocol_finds_its_way_to_tls() {
         ("postgres", &[b"", b"S"]),
         ("mysql", &[MYSQL]),
     ];
+
     for (protocol, part) in parts {
         let server = playing(&authority, part, true).await;
         let tls = json!({ "tls": { "starttls": protocol } });
@@ -99,6 +101,7 @@ async fn who_does_not_want_to_says_so() {
         ("mysql", &[b"\x05\0\0\0\xff\x10\x04no"], Reason::Starttls),
         ("mysql", &[b"HTTP/1.1 400 Bad Request\r\n\r\n"], Reason::Starttls),
     ];
+
     for (protocol, part, reason) in parts {
         let server = playing(&authority, part, false).await;
         let more = json!({ "timeout": "2s", "tls": { "starttls": protocol } });
@@ -120,11 +123,13 @@ async fn a_handshake_is_a_check() {
     let seen = check(&context, "tls", &server, json!({ "warn": { "chain_days": 30 } })).await;
     ended(&seen, Outcome::Ok, None);
     assert!(seen.phases.tls.is_some() && seen.phases.processing.is_none());
+
     let wrong = json!({ "tls": { "server_name": "other.test" } });
     failed(&check(&context, "tls", &server, wrong).await, Reason::TlsWrongHost);
     let unverified = json!({ "tls": { "server_name": "other.test", "verify": false } });
     ended(&check(&context, "tls", &server, unverified).await, Outcome::Ok, None);
-    // The server picks none of the protocols that it was offered.
+
+    // The server doesn't select any of the offered ALPN protocols.
     let offering = json!({ "tls": { "alpn": ["h2", "http/1.1"] } });
     failed(&check(&context, "tls", &server, offering).await, Reason::TlsHandshake);
 }
@@ -140,6 +145,7 @@ async fn a_handshake_that_hangs_or_breaks_off_says_which() {
     let seen = check(&context, "tls", &hung, json!({ "timeout": "500ms" })).await;
     failed(&seen, Reason::TimeoutTls);
     assert!(seen.phases.tls.is_some() && seen.details.is_none());
+
     let reset = Server::raw(|mut stream| async move {
         let mut said = [0; 512];
         drop(stream.read(&mut said).await);

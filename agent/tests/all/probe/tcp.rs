@@ -1,4 +1,4 @@
-//! `kind: tcp` against servers that do exactly what a test says.
+//! Tests the TCP probe against scripted servers.
 
 use crate::probe::tls::{serve_tls, trusting};
 use crate::support::certificates::Authority;
@@ -21,7 +21,7 @@ fn with(mut spec: Value, kind: &str) -> Value {
     spec
 }
 
-/// Checks `server` once; it is known as `good.test`.
+/// Runs one check against `server`, using the host name `good.test`.
 pub(crate) async fn check(
     context: &ProbeContext,
     kind: &str,
@@ -41,7 +41,7 @@ fn steps(steps: Value) -> Value {
     json!({ "timeout": "2s", "tcp": { "steps": steps } })
 }
 
-/// Says `text`, then does nothing until the client is gone.
+/// Starts a server that sends `text` and then waits for the client to disconnect.
 async fn hanging(text: &'static [u8]) -> Server {
     Server::raw(move |mut stream| async move {
         drop(stream.write_all(text).await);
@@ -55,7 +55,7 @@ async fn until_gone(stream: &mut TcpStream) {
     while stream.read(&mut rest).await.is_ok_and(|n| n > 0) {}
 }
 
-/// Says `text` and closes in order.
+/// Starts a server that sends `text` and then closes the connection cleanly.
 async fn closing(text: &'static [u8]) -> Server {
     Server::raw(move |mut stream| async move {
         drop(stream.write_all(text).await);
@@ -65,7 +65,7 @@ async fn closing(text: &'static [u8]) -> Server {
     .await
 }
 
-/// Says `text`, waits for an answer and resets.
+/// Starts a server that sends `text`, waits for a reply and then resets the connection.
 async fn resetting(text: &'static [u8]) -> Server {
     Server::raw(move |mut stream| async move {
         drop(stream.write_all(text).await);
@@ -76,7 +76,7 @@ async fn resetting(text: &'static [u8]) -> Server {
     .await
 }
 
-/// Says it all before the client has read anything, one byte of it urgently.
+/// Starts a server that immediately sends a greeting containing one byte of TCP urgent data.
 fn urgent() -> std::net::SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("its address");
@@ -88,7 +88,7 @@ fn urgent() -> std::net::SocketAddr {
             say(&stream, b"220 hel", MsgFlags::empty());
             say(&stream, b"!", MsgFlags::MSG_OOB);
             say(&stream, b"lo ready\r\n", MsgFlags::empty());
-            // Until the client is gone.
+            // Wait for the client to disconnect.
             drop(stream.read(&mut [0]));
         }
     });
@@ -128,6 +128,7 @@ async fn a_dialogue_goes_step_by_step() {
         }
     })
     .await;
+
     let dialogue = json!([
         { "expect_regex": "^220 \\w+" }, { "expect": "220" }, { "send": "abc" }, { "expect": "cba" },
         { "send_hex": "0001ff" }, { "expect_hex": "ff0100" }, { "expect_regex": "(?-u)^\\xff" }
@@ -136,7 +137,8 @@ async fn a_dialogue_goes_step_by_step() {
     ended(&seen, Outcome::Ok, None);
     assert!(seen.phases.processing.is_some() && seen.phases.transfer.is_some());
     assert_eq!((seen.body_bytes, seen.sample.len()), (16, 0));
-    // What came before the last word is not looked at again.
+
+    // Data received before the last `send` step isn't matched again.
     let dialogue = json!([{ "expect": "220" }, { "send": "abc" }, { "expect": "220" }]);
     let seen = check_plain(&server, steps(dialogue)).await;
     assert_eq!(seen.sample, b"cba");
@@ -157,7 +159,8 @@ async fn each_way_to_go_wrong_has_its_own_reason() {
         (closing(b"220 hi\r\n").await, asking(), Reason::ResetTransfer, b""),
         (hanging(b"220 hi\r\n").await, asking(), Reason::TimeoutTransfer, b""),
     ];
-    // Side by side, since some of them take all their time.
+
+    // Run the cases concurrently, because some wait for the full timeout.
     join_all(ways.into_iter().map(|(server, spec, reason, sample)| async move {
         let seen = check_plain(&server, spec).await;
         failed(&seen, reason);
@@ -165,9 +168,11 @@ async fn each_way_to_go_wrong_has_its_own_reason() {
         assert!(!seen.message.contains("secret-word"), "{seen:?}");
     }))
     .await;
+
     let hex = steps(json!([{ "expect_hex": "0a0b0c" }]));
     failed(&check_plain(&hanging(b"abc").await, hex.clone()).await, Reason::Response);
     failed(&check_plain(&hanging(b"ab").await, hex).await, Reason::TimeoutTransfer);
+
     let gone = ReservedPort::reserve().expect("a free port");
     let target = monitor(&gone.address(), with(json!({}), "tcp"));
     failed(&probe::run(&context(), &target, &check_id()).await, Reason::ConnectRefused);
@@ -199,6 +204,7 @@ async fn latency_and_certificates_are_judged() {
         }
     })
     .await;
+
     let context = trusting(&authority);
     let spec = json!({ "tcp": { "tls": true, "steps": [{ "expect": "hello" }] } });
     let seen = check(&context, "tcp", &server, spec.clone()).await;
@@ -206,6 +212,7 @@ async fn latency_and_certificates_are_judged() {
     let facts = seen.details.expect("details").tls.expect("facts");
     assert_eq!((facts.version.as_str(), facts.subject.as_str()), ("1.3", "Test Leaf"));
     assert!(seen.phases.tls.is_some() && seen.phases.processing.is_some());
+
     let mut soon = spec;
     soon["expect"] = json!({ "chain_days": 3_650 });
     let seen = check(&context, "tcp", &server, soon).await;
@@ -229,6 +236,7 @@ async fn a_step_begins_tls_in_the_middle() {
         }
     })
     .await;
+
     let dialogue = json!([{ "expect": "ready" }, { "send": "TLS\n" }, { "expect": "go" }, "starttls",
                { "expect": "safe" }]);
     let seen = check(&trusting(&authority), "tcp", &server, steps(dialogue)).await;
@@ -238,7 +246,7 @@ async fn a_step_begins_tls_in_the_middle() {
 
 #[tokio::test]
 async fn an_answer_in_very_many_pieces_is_searched_to_its_end() {
-    // Each byte by itself, and a pattern that is costly on all of them.
+    // Send one byte at a time, and use a pattern that is expensive to match at every position.
     let dribbling = |text: Vec<u8>| {
         Server::raw(move |mut stream| {
             let text = text.clone();
@@ -260,6 +268,7 @@ async fn an_answer_in_very_many_pieces_is_searched_to_its_end() {
         spec["timeout"] = json!("50s");
         spec
     };
+
     let mut text = b"x ".repeat(2_500);
     let seen = check_plain(&dribbling(text.clone()).await, costly()).await;
     failed(&seen, Reason::Response);

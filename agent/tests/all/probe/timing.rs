@@ -1,4 +1,4 @@
-//! Phases take at least as long as the server made them take.
+//! Tests that each measured phase reflects the delay injected by the server.
 
 use crate::probe::tls::serve_tls;
 use crate::support::certificates::Authority;
@@ -19,7 +19,8 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::time::sleep;
 
-/// Far above anything a busy machine adds, far below mixing up two phases' sums.
+/// Allowed excess over the injected delay. It must absorb a busy machine while still catching time
+/// counted in the wrong phase.
 const SLACK: Duration = Duration::from_secs(3);
 const RESOLVE: Duration = Duration::from_millis(40);
 const TLS: Duration = Duration::from_millis(60);
@@ -65,6 +66,7 @@ async fn every_phase_has_its_own_time() {
         }
     })
     .await;
+
     let names = Names::of(&[("slow.test", &[&["127.0.0.1"]])]);
     let context = context_with(ProbeSettings {
         resolver: Some(Arc::new(Slow(names))),
@@ -72,10 +74,12 @@ async fn every_phase_has_its_own_time() {
         ..loopback()
     });
     let target = format!("https://slow.test:{}/", server.address.port());
+
     let began = monotonic();
     let seen = probe::run(&context, &monitor(&target, json!({})), &check_id()).await;
     let whole = began.elapsed();
     ended(&seen, Outcome::Ok, None);
+
     let phases = seen.phases;
     for (name, measured, delay) in [
         ("resolve", phases.resolve, RESOLVE),
@@ -130,6 +134,7 @@ async fn a_timeout_says_how_long_each_phase_had_taken() {
         std::future::pending::<()>().await;
     })
     .await;
+
     let began = monotonic();
     let seen =
         crate::support::serving::check(&server.url("/"), json!({ "timeout": "200ms" })).await;

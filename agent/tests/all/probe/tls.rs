@@ -1,4 +1,4 @@
-//! A zoo of certificates, each refused for its own reason.
+//! Tests for certificate verification and TLS handshake failures.
 
 use crate::support::certificates::{Authority, acceptor, params, self_signed};
 use crate::support::serving::{
@@ -13,12 +13,12 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-/// Shakes hands as a server whose client is expected to agree.
+/// Accepts a TLS connection, panicking if the handshake fails.
 pub(crate) async fn serve_tls(acceptor: &TlsAcceptor, stream: TcpStream) -> TlsStream<TcpStream> {
     acceptor.accept(stream).await.expect("a handshake")
 }
 
-/// An HTTPS server that answers everything with `text`.
+/// Starts an HTTPS server that sends `response` for every request.
 pub(crate) async fn https(acceptor: TlsAcceptor, text: Vec<u8>) -> Server {
     Server::raw(move |stream| {
         let (acceptor, text) = (acceptor.clone(), text.clone());
@@ -34,7 +34,7 @@ pub(crate) async fn https(acceptor: TlsAcceptor, text: Vec<u8>) -> Server {
     .await
 }
 
-/// Trusts `authority`; knows the name `good.test`.
+/// Returns a context that trusts `ca` and resolves `good.test` to loopback.
 pub(crate) fn trusting(authority: &Authority) -> ProbeContext {
     context_with(ProbeSettings {
         roots: trusted(&authority.pem()),
@@ -52,9 +52,9 @@ pub(crate) async fn check_named(
     probe::run(context, &monitor(&target, more), &check_id()).await
 }
 
-/// Unix seconds of a day.
+/// Returns the Unix timestamp, in seconds, of 1 January of `year`.
 pub(crate) fn day(year: i64) -> i64 {
-    // Days from 1970 to the first of January, by counting leap years.
+    // Count the days since 1970, adding one for each leap year.
     let leap = |y: i64| y / 4 - y / 100 + y / 400;
     (365 * (year - 1970) + leap(year - 1) - leap(1969)) * 24 * 3600
 }
@@ -66,15 +66,18 @@ async fn a_good_certificate_is_verified_and_dated() {
     leaf.not_after = rcgen::date_time_ymd(2090, 1, 1);
     let server = https(authority.acceptor_of(leaf), ok("safe")).await;
     let context = trusting(&authority);
+
     let seen = check_named(&context, &server, json!({ "expect": { "body": "safe" } })).await;
     ended(&seen, Outcome::Ok, None);
     assert_eq!(seen.certificate_expires_s, Some(day(2090)));
     assert!(seen.phases.tls.is_some());
+
     let facts = seen.details.expect("details").tls.expect("facts");
     assert_eq!((facts.version.as_str(), facts.cipher.as_str()), ("1.3", "TLS_AES_128_GCM_SHA256"));
     assert_eq!((facts.subject.as_str(), facts.issuer.as_str()), ("Test Leaf", "Test Authority"));
     assert_eq!((facts.leaf_expires_s, facts.chain_expires_s), (day(2090), day(2090)));
     assert_eq!(facts.fingerprint.len(), 64);
+
     let target = format!("https://{}/", server.address);
     let seen = probe::run(&context, &monitor(&target, json!({})), &check_id()).await;
     ended(&seen, Outcome::Ok, None);
@@ -98,6 +101,7 @@ async fn each_bad_certificate_has_its_own_reason() {
         (self_signed(params(&["good.test"]), false).0, Reason::TlsSelfSigned, None),
         (self_signed(params(&["good.test"]), true).0, Reason::TlsSelfSigned, None),
     ];
+
     let context = trusting(&authority);
     for (acceptor, reason, expires) in zoo {
         let server = https(acceptor, ok("")).await;
@@ -114,7 +118,8 @@ async fn each_bad_certificate_has_its_own_reason() {
         assert!(expires.is_none() || seen.certificate_expires_s == expires, "{seen:?}");
         assert!(seen.phases.tls.is_some() && seen.phases.processing.is_none());
         assert_eq!(seen.address, Some(server.address));
-        // Without verification it is reached, and its expiry is still recorded.
+
+        // With verification disabled, the check succeeds and still records the expiry.
         let seen = check_named(&context, &server, json!({ "http": { "verify": false } })).await;
         ended(&seen, Outcome::Ok, None);
         assert!(seen.certificate_expires_s.is_some());
@@ -134,6 +139,7 @@ async fn days_left_fail_or_degrade() {
     let soon = json!({ "http": unverified, "warn": { "certificate_days": 30 } });
     let seen = check_named(&context, &server, soon).await;
     ended(&seen, Outcome::Degraded, Some(Reason::CertificateDays));
+
     let mut leaf = params(&["good.test"]);
     leaf.not_after = rcgen::date_time_ymd(2090, 1, 1);
     let server = https(authority.acceptor_of(leaf), ok("")).await;
@@ -141,7 +147,7 @@ async fn days_left_fail_or_degrade() {
     ended(&check_named(&context, &server, far).await, Outcome::Ok, None);
 }
 
-/// The offset that makes it the first of January.
+/// Returns the clock offset that sets the current time to 1 January of `year`.
 pub(crate) fn offset_us(year: i64) -> i64 {
     day(year) * 1_000_000 - hyperverge_agent::clock::boot_us()
 }
@@ -154,11 +160,13 @@ async fn certificates_are_dated_by_the_control_plane() {
     leaf.not_after = rcgen::date_time_ymd(2090, 1, 1);
     let server = https(authority.acceptor_of(leaf), ok("")).await;
     let context = trusting(&authority);
-    // What was prepared before the time is known is judged by it all the same.
+
+    // A monitor prepared before the clock offset is known must still use that offset.
     let target = format!("https://good.test:{}/", server.address.port());
     let days = json!({ "expect": { "certificate_days": 400 } });
     let prepared = probe::Prepared::new(&context, &monitor(&target, days));
     failed(&prepared.run(&context, &check_id()).await, Reason::TlsNotYetValid);
+
     context.set_time(offset_us(2085));
     ended(&prepared.run(&context, &check_id()).await, Outcome::Ok, None);
     context.set_time(offset_us(2089));
@@ -191,7 +199,8 @@ async fn what_is_not_tls_says_so() {
                 if stream.read(&mut hello).await.is_ok() {
                     drop(stream.write_all(&bytes).await);
                     drop(stream.shutdown().await);
-                    // Until the client hangs up: unread bytes would turn the close into a reset.
+                    // Read until the client disconnects, because closing with unread data would
+                    // send a reset.
                     while stream.read(&mut hello).await.is_ok_and(|n| n > 0) {}
                 }
             }
@@ -209,7 +218,8 @@ async fn tls_is_never_left_by_a_redirect() {
     let server = https(authority.acceptor(&["good.test"]), away).await;
     let seen = check_named(&trusting(&authority), &server, json!({})).await;
     failed(&seen, Reason::RedirectDowngrade);
-    // The other way is what most sites do.
+
+    // Redirecting from HTTP to HTTPS is common and allowed.
     let safe = https(authority.acceptor(&["good.test"]), ok("safe")).await;
     let up =
         Server::saying(redirect(301, &format!("https://good.test:{}/", safe.address.port()))).await;
@@ -217,7 +227,8 @@ async fn tls_is_never_left_by_a_redirect() {
     let seen = probe::run(&trusting(&authority), &target, &check_id()).await;
     ended(&seen, Outcome::Ok, None);
     assert!(seen.certificate_expires_s.is_some());
-    // With its body too, as long as it is the same host.
+
+    // An upgrade may resend the request body, but only to the same host.
     for (host, reason) in [("127.0.0.1", None), ("localhost", Some(Reason::RedirectInvalid))] {
         let safe = https(authority.acceptor(&["127.0.0.1", "localhost"]), ok("safe")).await;
         let away = format!("https://{host}:{}/", safe.address.port());
@@ -229,7 +240,7 @@ async fn tls_is_never_left_by_a_redirect() {
     }
 }
 
-/// The beginning of a ServerHello: its record, its length, and no more than its version.
+/// A `ServerHello` record that is truncated after the protocol version.
 const BEGUN: &[u8] = &[0x16, 3, 3, 0, 0x7a, 2, 0, 0, 0x76, 3, 3];
 
 #[tokio::test]
@@ -261,7 +272,7 @@ async fn a_handshake_that_goes_no_further() {
 async fn a_chain_may_be_large_but_not_endless() {
     let authority = Authority::new();
     let context = trusting(&authority);
-    // A certificate of `count` names comes along.
+    // Pad the chain with an extra certificate that has `count` names.
     let with = |count: usize| {
         let names: Vec<String> = (0..count).map(|n| format!("host-{n:05}.good.test")).collect();
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -269,6 +280,7 @@ async fn a_chain_may_be_large_but_not_endless() {
         let (leaf, key) = authority.issued(params(&["good.test"]));
         acceptor(vec![leaf, huge], &key)
     };
+
     for (count, reason) in [(2_000, None), (10_000, Some(Reason::TlsHandshake))] {
         let server = https(with(count), ok("")).await;
         for kind in ["http", "tls"] {
@@ -300,12 +312,13 @@ async fn the_server_is_told_whom_we_want() {
         }
     })
     .await;
+
     let context = trusting(&authority);
     for (host, options, wanted) in [
         ("good.test", json!({}), "good.test"),
         ("GOOD.test.", json!({}), "good.test"),
         ("good.test", json!({ "server_name": "B\u{fc}cher.example" }), "xn--bcher-kva.example"),
-        // RFC 6066, section 3: an address is no name.
+        // IP addresses are never sent in SNI (RFC 6066, section 3).
         ("127.0.0.1", json!({}), "nobody"),
         ("good.test", json!({ "server_name": "127.0.0.1" }), "nobody"),
     ] {

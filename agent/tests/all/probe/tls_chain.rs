@@ -1,4 +1,4 @@
-//! How long the certificates are good for that a server's own depends on.
+//! Tests for the expiry of the issuers in a server's certificate chain.
 
 use crate::probe::tls::{check_named, day, https, offset_us};
 use crate::support::certificates::{acceptor, params};
@@ -32,7 +32,8 @@ fn root(name: &str, key: &KeyPair, until: i32) -> Issuer {
     Issuer::self_signed(authority(name, until), again).expect("a root")
 }
 
-/// Shows a certificate for `good.test` by `issuer`, good until 2090, and then `others`.
+/// Starts a server that presents a `good.test` certificate, signed by `issuer` and valid until
+/// 2090, followed by `intermediates`.
 async fn serve(issuer: &Issuer, others: &[&CertificateDer<'static>]) -> Server {
     let mut leaf = params(&["good.test"]);
     leaf.not_after = date_time_ymd(2090, 1, 1);
@@ -71,12 +72,14 @@ async fn what_was_sent_beyond_a_trusted_authority_does_not_count() {
     let crossed = authority("Root X", 2020).signed_by(&shared, &old).expect("a certificate");
     let context = trusting(trusted.pem());
     let unverified = json!({ "http": { "verify": false } });
+
     for beyond in [stale.der(), crossed.der()] {
         let server = serve(&trusted, &[beyond]).await;
         let seen = check_named(&context, &server, days(7, json!({}))).await;
         ended(&seen, Outcome::Ok, None);
         assert_eq!(chain_expires_s(&seen), day(2090));
-        // Who trusts nobody in particular depends on all that it leads to.
+
+        // Without verification there is no trust anchor, so every issuer in the chain counts.
         let seen = check_named(&context, &server, days(7, unverified.clone())).await;
         failed(&seen, Reason::ChainDays);
         assert!(seen.message.contains("depends on that of \"Root X\", which"), "{seen:?}");
@@ -92,6 +95,7 @@ async fn the_same_chain_is_as_good_as_what_each_monitor_trusts_in_it() {
     let crossed = authority("Root X", 2085).signed_by(&shared, &old).expect("a certificate");
     let server = serve(&trusted, &[crossed.der()]).await;
     let context = trusting(old.pem());
+
     for _ in 0..2 {
         for (more, until) in [
             (json!({ "tls": { "ca": trusted.pem() } }), 2090),
@@ -114,7 +118,8 @@ async fn an_intermediate_that_expires_soon_is_named() {
     let stray = root("Stray", &key(), 2020);
     let server = serve(&between, &[stray.der(), between.der()]).await;
     let context = trusting(trusted.pem());
-    // An hour past midnight, so that days do not end during the test.
+
+    // Start an hour after midnight, so that the day count can't change during the test.
     context.set_time(offset_us(2088) + 3_600_000_000);
     ended(&check_named(&context, &server, days(365, json!({}))).await, Outcome::Ok, None);
     let seen = check_named(&context, &server, days(370, json!({}))).await;

@@ -1,4 +1,4 @@
-//! Section `tls` on an https check: authorities, pins, names and client certificates.
+//! Tests the `tls` options of HTTPS checks: custom CAs, pins, server names and client certificates.
 
 use crate::probe::tls::{check_named, https, trusting};
 use crate::support::certificates::{Authority, params, self_signed};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 
-/// Knows `good.test`, and trusts nobody but the public roots.
+/// Returns a context that resolves `good.test` and trusts only the public roots.
 fn trusting_nobody() -> ProbeContext {
     context_with(ProbeSettings {
         resolver: Some(Names::of(&[("good.test", &[&["127.0.0.1"]])])),
@@ -40,6 +40,7 @@ async fn a_monitors_own_authority_stands_in_place_of_all_others() {
     let server = https(own.acceptor(&["good.test"]), ok("")).await;
     ended(&check_named(&context, &server, ca.clone()).await, Outcome::Ok, None);
     failed(&check_named(&context, &server, json!({})).await, Reason::TlsUnknownIssuer);
+
     let server = https(agents.acceptor(&["good.test"]), ok("")).await;
     ended(&check_named(&context, &server, json!({})).await, Outcome::Ok, None);
     failed(&check_named(&context, &server, ca).await, Reason::TlsUnknownIssuer);
@@ -54,11 +55,13 @@ async fn a_self_signed_certificate_is_good_where_the_monitor_names_it() {
         let named = json!({ "tls": { "ca": pem } });
         ended(&check_named(&context, &server, named.clone()).await, Outcome::Ok, None);
         failed(&check_named(&context, &server, json!({})).await, Reason::TlsSelfSigned);
-        // For its own name and in its own time only.
+
+        // The host name and validity period are still verified.
         let target = format!("https://{}/", server.address);
         let seen = probe::run(&context, &monitor(&target, named), &check_id()).await;
         failed(&seen, Reason::TlsWrongHost);
         assert!(seen.message.ends_with("is for another host: good.test"), "{}", seen.message);
+
         let mut expired = params(&["good.test"]);
         expired.not_after = rcgen::date_time_ymd(2020, 1, 1);
         let (acceptor, pem) = self_signed(expired, is_ca);
@@ -75,6 +78,7 @@ async fn a_pin_must_be_met_verified_or_not() {
     let context = trusting(&authority);
     let shown = fingerprint(&check_named(&context, &server, json!({})).await);
     let other = "0".repeat(64);
+
     for verify in [true, false] {
         let pinned =
             |pins: &[&str]| json!({ "tls": { "pins": pins }, "http": { "verify": verify } });
@@ -84,7 +88,8 @@ async fn a_pin_must_be_met_verified_or_not() {
         failed(&seen, Reason::TlsPin);
         assert_eq!(fingerprint(&seen), shown);
     }
-    // A certificate that does not verify is that first of all.
+
+    // A verification error takes precedence over a pin mismatch.
     let pinned = json!({ "tls": { "pins": [other] } });
     failed(&check_named(&trusting_nobody(), &server, pinned).await, Reason::TlsIncompleteChain);
 }
@@ -99,7 +104,7 @@ async fn another_name_can_be_asked_for() {
     ended(&check_named(&context, &server, named).await, Outcome::Ok, None);
 }
 
-/// A server that takes only clients whom `authority` vouches for.
+/// Returns an acceptor that requires a client certificate issued by `ca`.
 fn picky(authority: &Authority, version: &'static SupportedProtocolVersion) -> TlsAcceptor {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut roots = RootCertStore::empty();
@@ -108,6 +113,7 @@ fn picky(authority: &Authority, version: &'static SupportedProtocolVersion) -> T
         WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider))
             .build()
             .expect("a verifier");
+
     let (certificate, key) = authority.issue(params(&["good.test"]));
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
     let config = ServerConfig::builder_with_provider(provider)

@@ -1,4 +1,4 @@
-//! `http.auth.oauth2`, and the other credentials of the kinds that speak HTTP.
+//! Tests for OAuth 2.0 (`http.auth.oauth2`) and other credentials in HTTP-based probes.
 
 use crate::support::serving::{
     Server, answer, check, check_id, context, ended, failed, header, monitor, ok,
@@ -11,7 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
-/// Gives `s3cret-token-1`, `s3cret-token-2`, … to a request with the `secret`.
+/// Starts a token server that issues `s3cret-token-1`, `s3cret-token-2` and so on for requests that
+/// contain `secret`.
 async fn provider(secret: &'static str) -> (Server, Arc<AtomicU32>, Value) {
     let issued = Arc::new(AtomicU32::new(0));
     let count = Arc::clone(&issued);
@@ -32,10 +33,11 @@ async fn provider(secret: &'static str) -> (Server, Arc<AtomicU32>, Value) {
     (server, issued, json!({ "auth": { "oauth2": client } }))
 }
 
-/// `me:s3cret%2B`.
+/// The Basic `Authorization` header for `me:s3cret%2B`.
 const IN_HEADER: &str = "Basic bWU6czNjcmV0JTJC";
 
-/// Accepts the tokens from the number `oldest` on, also for a WebSocket. Repeats the others.
+/// Starts an HTTP and WebSocket server that accepts tokens numbered `min_token` or higher. Other
+/// tokens are echoed in a 401 response.
 async fn api(oldest: u32) -> Server {
     Server::answering(move |request| {
         let sent = header(request, "authorization").unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `kind: dns` against BIND, Unbound, dnsdist and aioquic.
+//! Tests the DNS probe against BIND, Unbound, dnsdist and aioquic.
 
 use crate::conformance::servers::{
     Authority, BIG_TEXTS, BIND_NAME, Bind, DNSDIST_NAME, DOQ_NAME, Dnsdist, Doq, UNBOUND_NAME,
@@ -22,7 +22,7 @@ fn context(authority: &Authority, own: Vec<SocketAddr>) -> ProbeContext {
     ProbeContext::new(settings).expect("a context")
 }
 
-/// Whom to ask, and how.
+/// Runs DNS checks against one server over one transport.
 #[derive(Clone, Copy)]
 struct Way<'a> {
     context: &'a ProbeContext,
@@ -33,7 +33,7 @@ struct Way<'a> {
 }
 
 impl Way<'_> {
-    /// Asks for `record` of `target`, with `more` in the monitor.
+    /// Queries `target` for records of type `record`, applying `overrides` to the monitor.
     async fn ask(&self, target: &str, record: &str, more: Value) -> Observation {
         let mut spec = json!({
             "name": "a", "kind": "dns", "target": target, "timeout": "10s",
@@ -45,6 +45,7 @@ impl Way<'_> {
         for (key, value) in more.as_object().expect("an object") {
             spec[key] = value.clone();
         }
+
         let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("a monitor");
         let check = CheckId { monitor_name: "a", region: "eu", slot: 1, trace: None };
         probe::run(self.context, &spec, &check).await
@@ -62,6 +63,7 @@ impl Way<'_> {
         let transport = self.transport;
         assert_eq!(seen.outcome, Outcome::Ok, "{target} {record} over {transport}: {seen:?}");
         assert_eq!(seen.address, Some(self.server));
+
         let phases = seen.phases;
         assert!(phases.processing.is_some() && phases.resolve.is_none(), "{seen:?}");
         let encrypted = !["udp", "tcp"].contains(&transport);
@@ -79,7 +81,7 @@ fn expecting(answers: &[&str]) -> Value {
     json!({ "expect": { "answers": answers, "answers_only": true } })
 }
 
-/// Four ways to one server.
+/// Returns testers for one server's UDP, TCP, TLS and HTTPS transports.
 fn ways<'a>(
     context: &'a ProbeContext,
     (plain, tls, https): (SocketAddr, SocketAddr, SocketAddr),
@@ -123,6 +125,7 @@ async fn an_authority_answers_every_type_by_every_transport() {
             assert_eq!(facts.answers.len(), answers.len(), "{seen:?}");
             assert!(facts.answers.is_sorted(), "{seen:?}");
         }
+
         let seen = way.is_ok("www.example.test", "A", json!({})).await;
         assert_eq!(facts(&seen).ttl_s, Some(60));
         let (soa, ns) = (
@@ -183,11 +186,13 @@ async fn a_resolver_answers_without_authority() {
             way.fails("www.example.test", other, Reason::TlsWrongHost).await;
         }
     }
+
     let path = format!("https://{}/elsewhere", unbound.https);
     let way = ways(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[3];
     let dns = json!({ "dns": { "server": path, "transport": "https" } });
     way.fails("www.example.test", dns, Reason::Status).await;
-    // As the host's own resolver, which needs no permission.
+
+    // Query Unbound as the system resolver, which is exempt from the egress policy.
     let own = json!({ "dns": { "record": "MX" } });
     let seen = ways(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[0]
         .is_ok("example.test", "MX", own)
@@ -216,7 +221,8 @@ async fn a_balancer_that_misbehaves() {
         let seen = way.is_ok("cut.test", "A", expecting(&["192.0.2.77"])).await;
         assert_eq!(facts(&seen).truncated, way.transport == "udp", "{seen:?}");
     }
-    // Over a stream dnsdist closes the connection of a question that it drops.
+
+    // On stream transports, dnsdist closes the connection when it drops a query.
     let [udp, tcp, tls, _] =
         ways(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME);
     udp.fails("drop.test", json!({ "timeout": "500ms" }), Reason::DnsTimeout).await;
@@ -262,11 +268,14 @@ async fn a_server_that_is_gone_or_stopped() {
     for way in [tls, https] {
         way.fails("www.example.test", brief(), Reason::TimeoutTls).await;
     }
+
     let gone = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
     for way in ways(&context, (gone, gone, gone), BIND_NAME) {
         way.fails("www.example.test", json!({}), Reason::ConnectRefused).await;
     }
-    // QUIC shares its sockets, and the kernel tells those nothing of a closed port.
+
+    // QUIC times out instead, because the kernel doesn't report a closed port to an unconnected
+    // socket.
     let quic = Way { context: &context, server: gone, transport: "quic", name: DOQ_NAME };
     quic.fails("www.example.test", brief(), Reason::TimeoutTls).await;
 }

@@ -1,4 +1,4 @@
-//! `kind: http` against nginx and Caddy.
+//! Tests the HTTP probe against nginx and Caddy.
 
 use crate::conformance::http_site::{NAME, Site, id};
 use crate::conformance::servers::reserved_port;
@@ -27,7 +27,8 @@ fn spoken(version: &str) -> Value {
     json!({ "http": { "version": version }, "expect": { "body": "all is well" } })
 }
 
-/// Every way to speak to either server: scheme, address, version forced, version spoken.
+/// Returns the test cases as tuples of scheme, address, configured HTTP version and expected HTTP
+/// version.
 fn ways(site: &Site, with_3: bool) -> Vec<(&'static str, SocketAddr, &'static str, &'static str)> {
     let mut ways = vec![
         ("http", site.plain, "auto", "1.1"),
@@ -43,7 +44,7 @@ fn ways(site: &Site, with_3: bool) -> Vec<(&'static str, SocketAddr, &'static st
     ways
 }
 
-/// What must be seen in every version, against both servers.
+/// Asserts the behaviour that is expected from both servers in every HTTP version.
 async fn behaves(site: &Site, with_3: bool) {
     for (scheme, address, force, speaks) in ways(site, with_3) {
         let of = |more: Value| {
@@ -67,29 +68,35 @@ async fn behaves(site: &Site, with_3: bool) {
         assert_eq!((seen.status, seen.sample.starts_with(b"down")), (Some(503), true), "{seen:?}");
         let wrong = of(json!({ "expect": { "body": "all is lost" } }));
         failed(&site.check(scheme, address, "/", wrong).await, Reason::Body);
+
         let seen = site.check(scheme, address, "/moved", of(json!({}))).await;
         ended(&seen, Outcome::Ok, None);
         assert_eq!((seen.redirects, version(&seen)), (1, speaks));
+
         let seen = site.check(scheme, address, "/gone", of(json!({}))).await;
-        // In HTTP/3, this Caddy says 500 instead of nothing.
+        // Over HTTP/3, this version of Caddy returns 500 instead of aborting the request.
         let gone = if speaks == "3" { Reason::Status } else { Reason::ResetProcessing };
         failed(&seen, gone);
         let seen = site.check(scheme, address, "/broken", of(json!({}))).await;
         failed(&seen, Reason::ResetTransfer);
+
         let hurried = of(json!({ "timeout": "700ms" }));
         let seen = site.check(scheme, address, "/hung", hurried.clone()).await;
         failed(&seen, Reason::TimeoutProcessing);
         let seen = site.check(scheme, address, "/half", hurried).await;
         failed(&seen, Reason::TimeoutTransfer);
         assert_eq!(seen.sample, b"the first half", "{seen:?}");
+
         let seen = site.check(scheme, address, "/endless", of(json!({}))).await;
         ended(&seen, Outcome::Ok, None);
         assert_eq!(seen.body_bytes, 1024 * 1024);
+
         let posted = json!({ "http": { "version": force, "method": "HEAD" } });
         let seen = site.check(scheme, address, "/", posted).await;
         ended(&seen, Outcome::Ok, None);
         assert_eq!(seen.body_bytes, 0);
     }
+
     let nobody = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
     for (scheme, force) in [("http", "auto"), ("http", "2"), ("https", "2")] {
         let seen = site.check(scheme, nobody, "/", spoken(force)).await;
@@ -117,7 +124,8 @@ async fn a_version_that_a_server_does_not_speak() {
         let seen = site.check(scheme, address, "/", spoken("2")).await;
         failed(&seen, Reason::HttpVersion);
     }
-    // Nobody listens on this port over UDP.
+
+    // HTTP/3 times out, because nothing listens on this UDP port.
     let mut hurried = spoken("3");
     hurried["timeout"] = json!("500ms");
     failed(&site.check("https", site.secure, "/", hurried).await, Reason::TimeoutTls);
@@ -130,10 +138,12 @@ async fn certificates_are_verified_in_every_version() {
         let other = json!({ "http": { "version": force }, "tls": { "server_name": "other.test" } });
         let seen = site.check("https", site.secure, "/", other).await;
         failed(&seen, Reason::TlsWrongHost);
+
         let stranger = crate::conformance::servers::Authority::new();
         let ca = json!({ "http": { "version": force }, "tls": { "ca": stranger.pem() } });
         let seen = site.check("https", site.secure, "/", ca).await;
         failed(&seen, Reason::TlsUnknownIssuer);
+
         let seen = site.check("https", site.secure, "/", spoken(force)).await;
         let tls = seen.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
         assert_eq!((tls.version.as_str(), tls.fingerprint.len()), ("1.3", 64), "{tls:?}");
@@ -155,7 +165,8 @@ async fn a_client_certificate_lets_in() {
         });
         let seen = site.check("https", site.members, "/", with).await;
         ended(&seen, Outcome::Ok, None);
-        // nginx lets anyone shake hands and says no in HTTP.
+
+        // Without a client certificate, nginx completes the handshake and then returns HTTP 400.
         let seen = site.check("https", site.members, "/", spoken(force)).await;
         failed(&seen, Reason::Status);
         assert_eq!(seen.status, Some(400));
@@ -178,6 +189,7 @@ async fn a_compressed_answer_is_judged_decoded() {
             ended(&seen, Outcome::Ok, None);
             assert_eq!(seen.body_bytes, 33 * 3_000, "{seen:?}");
         }
+
         let limit = json!({ "http": { "compression": true, "body_limit": 1_000 } });
         let seen = site.check(scheme, address, "/text", limit).await;
         ended(&seen, Outcome::Ok, None);
@@ -223,6 +235,7 @@ async fn redirects_lead_from_one_server_to_the_other() {
     let there = caddy.secure.port();
     let server = format!("server {{ listen {here}; return 301 https://127.0.0.1:{there}/; }}");
     let _nginx = crate::conformance::servers::nginx(dir, &server, &[here]);
+
     let spec = json!({
         "name": "site", "target": format!("http://{here}/"), "expect": { "body": "all is well" },
     });

@@ -1,5 +1,5 @@
-//! One site, served alike by nginx and Caddy, in every version of HTTP they
-//! know, with a backend behind it that does what the path says.
+//! A test site that nginx and Caddy serve identically over all their HTTP versions. It proxies to a
+//! backend whose behaviour depends on the request path.
 
 use crate::conformance::servers::{Authority, Daemon, caddy, nginx, reserved_port, trusted};
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
@@ -14,15 +14,15 @@ use tokio::task::JoinHandle;
 
 pub(crate) const NAME: &str = "web.test";
 
-/// Both servers and what is behind them.
+/// A running nginx or Caddy server together with its backend.
 pub(crate) struct Site {
     pub(crate) authority: Authority,
     pub(crate) plain: SocketAddr,
-    /// TLS with HTTP/2 in nginx; with HTTP/2 and 3 in Caddy.
+    /// HTTPS listener that supports HTTP/2, and also HTTP/3 with Caddy.
     pub(crate) secure: SocketAddr,
-    /// TLS without HTTP/2 (nginx only).
+    /// HTTPS listener without HTTP/2 (nginx only).
     pub(crate) old: SocketAddr,
-    /// Wants a client certificate (nginx only).
+    /// HTTPS listener that requires a client certificate (nginx only).
     pub(crate) members: SocketAddr,
     _daemon: Daemon,
     _backend: Backend,
@@ -48,6 +48,7 @@ impl Site {
         authority.issue_into(dir.path(), &[NAME, "127.0.0.1"]);
         std::fs::write(dir.path().join("ca.pem"), authority.pem()).expect("ca.pem");
         std::fs::write(dir.path().join("users"), "mo:{PLAIN}secret\n").expect("users");
+
         let [plain, secure, old, members] = [address(), address(), address(), address()];
         let locations = format!(
             r#"
@@ -80,6 +81,7 @@ impl Site {
                 ssl_client_certificate ca.pem; ssl_verify_client on; {locations}
             }}"
         );
+
         let daemon = nginx(dir, &servers, &[plain, secure, old, members]);
         Self { authority, plain, secure, old, members, _daemon: daemon, _backend: backend }
     }
@@ -89,6 +91,7 @@ impl Site {
         let authority = Authority::new();
         let dir = tempfile::tempdir().expect("a folder");
         authority.issue_into(dir.path(), &[NAME, "127.0.0.1"]);
+
         let [plain, secure] = [address(), address()];
         let routes = format!(
             r#"
@@ -125,12 +128,13 @@ impl Site {
             at("http", plain),
             at("https", secure),
         );
+
         let daemon = caddy(dir, &sites, &[plain, secure]);
         let (old, members) = (secure, secure);
         Self { authority, plain, secure, old, members, _daemon: daemon, _backend: backend }
     }
 
-    /// Checks `path` at `address` in `version`, with `more` in the monitor.
+    /// Runs a check of `path` at `address`, applying `overrides` to the monitor.
     pub(crate) async fn check(
         &self,
         scheme: &str,
@@ -176,13 +180,18 @@ async fn backend() -> (Backend, SocketAddr) {
     (Backend(task), address)
 }
 
-/// `/hung`: never answers. `/half`: begins an answer and hangs. `/broken`:
-/// begins one and breaks off. `/endless`: a body without an end.
+/// Handles a backend request according to its path:
+///
+/// - `/hung` never responds.
+/// - `/half` sends part of a response and hangs.
+/// - `/broken` sends part of a response and disconnects.
+/// - `/endless` sends an infinite body.
 async fn behave(mut stream: TcpStream) {
     let mut request = vec![0; 8_192];
     let read = stream.read(&mut request).await.unwrap_or(0);
     let request = String::from_utf8_lossy(&request[..read]).into_owned();
     let path = request.split(' ').nth(1).unwrap_or_default();
+
     let half = b"HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\nthe first half";
     match path {
         "/half" => drop(stream.write_all(half).await),

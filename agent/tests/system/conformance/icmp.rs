@@ -1,5 +1,5 @@
-//! `kind: icmp` against the kernel's own answers and against a host that
-//! answers as a test says, each in a network of its own.
+//! Tests the ICMP probe against the kernel's own responses. Each test runs in its own network
+//! namespace.
 
 use crate::conformance::network::Network;
 use hyperverge_agent::probe::icmp::{Right, right_to_ping};
@@ -9,8 +9,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{IcmpFacts, Observation, Outcome, Reason};
 use serde_json::{Value, json};
 
-/// Two more hosts in a row behind this one: `router`, and `far` behind it. What
-/// the router does not know is unreachable, prohibited or swallowed.
+/// Creates the topology local host → `router` → `far`. The router has additional routes that are
+/// unreachable, prohibited or blackholed.
 const ROUTED: &str = r#"
     host router; host far
     link near router r0 192.0.2.1/24 192.0.2.2/24 2001:db8:1::1/64 2001:db8:1::2/64
@@ -29,7 +29,7 @@ const ROUTED: &str = r#"
     on far ip -6 route add default via 2001:db8:2::1
 "#;
 const PING_SOCKETS: &str = "sysctl -qw 'net.ipv4.ping_group_range=0 0'\n";
-/// A network begins with a range that no group is within.
+/// Raw sockets need no setup, because a new namespace's `ping_group_range` excludes every group.
 const RAW_SOCKETS: &str = "";
 
 pub(crate) async fn check(target: &str, more: Value) -> Observation {
@@ -84,8 +84,9 @@ async fn answers() {
         all_answered(&seen);
         let address = seen.address.expect("an address");
         assert_eq!((address.ip().to_string().as_str(), address.port()), (target, 0));
-        // More than the last cable takes in one piece. Over IPv6 the first request for
-        // which that is found out is lost, as for everybody.
+
+        // For IPv4, exceed the last link's MTU. For IPv6, stay below it, because path MTU discovery
+        // always loses the first oversized packet.
         let size = if address.is_ipv4() { 1_472 } else { 1_200 };
         let large = check(target, json!({ "icmp": { "spacing": "10ms", "size": size } })).await;
         all_answered(&large);
@@ -94,17 +95,17 @@ async fn answers() {
 
 #[test]
 fn hosts_answer_through_ping_sockets() {
-    Network::new(&[ROUTED, PING_SOCKETS]).run("icmp::hosts_answer_through_ping_sockets", answers);
+    Network::new(&[ROUTED, PING_SOCKETS]).run("icmp::ping_succeeds_with_ping_sockets", answers);
 }
 
 #[test]
 fn hosts_answer_through_raw_sockets() {
-    Network::new(&[ROUTED, RAW_SOCKETS]).run("icmp::hosts_answer_through_raw_sockets", answers);
+    Network::new(&[ROUTED, RAW_SOCKETS]).run("icmp::ping_succeeds_with_raw_sockets", answers);
 }
 
 async fn errors() {
-    // Routers may keep error messages back (RFC 1812, 4.3.2.8), and Linux sends at most five
-    // at once for such routes: of three requests some are answered, and one answer is enough.
+    // Routers may rate-limit ICMP errors (RFC 1812, section 4.3.2.8), and Linux sends bursts of at
+    // most five for these routes. So send three requests, of which only one needs a response.
     for (target, says) in [
         ("203.0.113.1", "192.0.2.2 says that the host is unreachable (ICMP type 3, code 1)"),
         ("203.0.113.2", "communication is administratively prohibited (ICMP type 3, code 13)"),
@@ -120,6 +121,7 @@ async fn errors() {
         assert_eq!((facts(&seen).sent, facts(&seen).received), (3, 0), "{seen:?}");
         assert_eq!(seen.phases.processing, None);
     }
+
     for (target, says) in [
         ("198.51.100.2", "the time to live was exceeded on the way (ICMP type 11, code 0)"),
         ("2001:db8:2::2", "the hop limit was exceeded on the way (ICMPv6 type 3, code 0)"),
@@ -129,6 +131,7 @@ async fn errors() {
         ended(&seen, Outcome::Fail, Some(Reason::IcmpUnreachable), says);
         all_answered(&check(target, icmp(2)).await);
     }
+
     for (target, says) in [
         ("198.51.100.2", "the packet must be fragmented, but may not be (ICMP type 3, code 4)"),
         ("2001:db8:2::2", "the packet is too big for the way (ICMPv6 type 2, code 0)"),
@@ -145,31 +148,34 @@ async fn errors() {
 
 #[test]
 fn an_error_message_says_who_refused_and_why_through_ping_sockets() {
-    let test = "icmp::an_error_message_says_who_refused_and_why_through_ping_sockets";
+    let test = "icmp::icmp_errors_are_reported_with_ping_sockets";
     Network::new(&[ROUTED, PING_SOCKETS]).run(test, errors);
 }
 
 #[test]
 fn an_error_message_says_who_refused_and_why_through_raw_sockets() {
-    let test = "icmp::an_error_message_says_who_refused_and_why_through_raw_sockets";
+    let test = "icmp::icmp_errors_are_reported_with_raw_sockets";
     Network::new(&[ROUTED, RAW_SOCKETS]).run(test, errors);
 }
 
 #[test]
 fn nobody_answers() {
-    Network::new(&[ROUTED, PING_SOCKETS]).run("icmp::nobody_answers", || async {
-        let seen = check("203.0.113.3", json!({ "timeout": "300ms" })).await;
-        let says = "203.0.113.3 answered none of 3 echo requests within 300ms";
-        ended(&seen, Outcome::Fail, Some(Reason::IcmpNoReply), says);
-        assert_eq!((facts(&seen).sent, facts(&seen).received), (3, 0));
-        let seen = check("203.0.113.3", json!({ "timeout": "300ms", "invert": true })).await;
-        ended(&seen, Outcome::Ok, None, "");
-    });
+    Network::new(&[ROUTED, PING_SOCKETS]).run(
+        "icmp::blackholed_target_reports_no_reply",
+        || async {
+            let seen = check("203.0.113.3", json!({ "timeout": "300ms" })).await;
+            let says = "203.0.113.3 answered none of 3 echo requests within 300ms";
+            ended(&seen, Outcome::Fail, Some(Reason::IcmpNoReply), says);
+            assert_eq!((facts(&seen).sent, facts(&seen).received), (3, 0));
+            let seen = check("203.0.113.3", json!({ "timeout": "300ms", "invert": true })).await;
+            ended(&seen, Outcome::Ok, None, "");
+        },
+    );
 }
 
 #[test]
 fn the_next_address_is_pinged_where_the_first_is_silent() {
-    let test = "icmp::the_next_address_is_pinged_where_the_first_is_silent";
+    let test = "icmp::silent_address_falls_back_to_next";
     Network::new(&[ROUTED, PING_SOCKETS]).run(test, || async {
         let network = json!({ "addresses": ["203.0.113.3", "198.51.100.2"] });
         let more = json!({ "network": network, "timeout": "10s", "expect": { "latency": "1s" } });
@@ -185,13 +191,14 @@ fn the_next_address_is_pinged_where_the_first_is_silent() {
 #[test]
 fn what_this_host_lacks_is_unsupported() {
     let setup = ["ip link set lo up\n", PING_SOCKETS];
-    Network::new(&setup).run("icmp::what_this_host_lacks_is_unsupported", || async {
+    Network::new(&setup).run("icmp::missing_route_reports_unsupported", || async {
         for target in ["192.0.2.1", "2001:db8::1"] {
             let seen = check(target, json!({})).await;
             let reason = Some(Reason::UnsupportedFamily);
             ended(&seen, Outcome::Unsupported, reason, "the agent's host has no route to");
         }
-        // A name with an address of each family needs only one that can be reached.
+
+        // A dual-stack name succeeds as long as one of its addresses is reachable.
         let network = json!({ "addresses": ["2001:db8::1", "127.0.0.1"] });
         all_answered(&check("both.example", json!({ "network": network })).await);
         let network = json!({ "addresses": ["2001:db8::1"], "family": "ipv6" });
@@ -204,7 +211,7 @@ fn what_this_host_lacks_is_unsupported() {
 fn without_permission_a_target_is_not_down() {
     let setup = ["ip link set lo up\n", RAW_SOCKETS];
     let network = Network::new(&setup).without_capability("net_raw");
-    network.run("icmp::without_permission_a_target_is_not_down", || async {
+    network.run("icmp::missing_permission_reports_unsupported", || async {
         let seen = check("127.0.0.1", json!({})).await;
         let reason = Some(Reason::UnsupportedPermission);
         ended(&seen, Outcome::Unsupported, reason, "net.ipv4.ping_group_range");
@@ -217,10 +224,11 @@ fn without_permission_a_target_is_not_down() {
 #[test]
 fn the_packaged_setting_lets_an_agent_without_capabilities_ping() {
     let shipped = include_str!("../../../../packaging/systemd/hyperverge-agent.sysctl");
-    // The namespace knows only the group it runs as, so the range is cut to it.
+    // Only one group is mapped into the namespace, so the test applies a narrower range than the
+    // package does.
     assert!(shipped.contains("\n-net.ipv4.ping_group_range = 0 2147483647\n"), "{shipped}");
     let setup = ["ip link set lo up\n", PING_SOCKETS];
-    let test = "icmp::the_packaged_setting_lets_an_agent_without_capabilities_ping";
+    let test = "icmp::packaged_sysctl_allows_unprivileged_ping";
     Network::new(&setup).without_capability("all").run(test, || async {
         assert_eq!(right_to_ping(), Ok(Right::PingSockets));
         assert!(probe::capabilities().contains(&"probe:icmp".to_owned()));
@@ -232,15 +240,17 @@ fn the_packaged_setting_lets_an_agent_without_capabilities_ping() {
 
 #[test]
 fn many_checks_share_a_socket() {
-    Network::new(&[ROUTED, PING_SOCKETS]).run("icmp::many_checks_share_a_socket", || async {
+    Network::new(&[ROUTED, PING_SOCKETS]).run("icmp::concurrent_checks_share_socket", || async {
         let allow = vec!["0.0.0.0/0".parse().expect("a network")];
         let settings = ProbeSettings { egress: EgressPolicy { allow }, ..ProbeSettings::default() };
         let context = ProbeContext::new(settings).expect("a context");
+
         let checks = (0..300).map(|number| {
             let context = context.clone();
             tokio::spawn(async move {
-                // Good ones, and a few whose errors fail other sends of the same socket;
-                // few, since Linux sends at most five error messages at once for such routes.
+                // Mix in a few unreachable targets, whose errors make other sends on the shared
+                // socket fail. Use only a few, because Linux sends bursts of at most five errors
+                // for these routes.
                 let (target, packets) = match number {
                     40 | 90 | 150 | 250 => ("203.0.113.1", 1),
                     even if even % 2 == 0 => ("127.0.0.1", 3),
@@ -251,6 +261,7 @@ fn many_checks_share_a_socket() {
                 (target, probe::run(&context, &spec, &id()).await)
             })
         });
+
         for done in futures_util::future::join_all(checks).await {
             let (target, seen) = done.expect("no panic");
             match target {
@@ -258,6 +269,7 @@ fn many_checks_share_a_socket() {
                 _ => all_answered(&seen),
             }
         }
+
         let descriptors = std::fs::read_dir("/proc/self/fd").expect("proc").count();
         assert!(descriptors < 40, "{descriptors} descriptors");
     });

@@ -1,4 +1,4 @@
-//! Kinds that log in, against the servers that Debian has for them.
+//! Tests the probes that log in against servers from Debian packages.
 
 use crate::conformance::http_site::{NAME, id};
 use crate::conformance::servers::logins::{self, PASSWORD, Postfix, USER, odd};
@@ -10,7 +10,7 @@ use hyperverge_protocol::outcome::Outcome;
 use hyperverge_trust::Roots;
 use serde_json::{Value, json};
 
-/// Says what no server of these kinds says.
+/// A greeting that is invalid in every protocol tested here.
 const ODD: &[u8] = b"HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n";
 
 fn context(roots: Roots) -> ProbeContext {
@@ -31,7 +31,8 @@ fn monitor(kind: &str, port: u16, more: Value) -> MonitorSpec {
     MonitorSpec::from_json(spec.to_string().as_bytes()).expect("a good monitor")
 }
 
-/// The reason's word of one check, or nothing if it is well. Nothing may tell the password.
+/// Runs a check and returns its failure reason and message, or an empty string on success. Also
+/// asserts that the result doesn't contain the password.
 async fn reason(context: &ProbeContext, kind: &str, port: u16, more: Value) -> String {
     let seen = probe::run(context, &monitor(kind, port, more.clone()), &id()).await;
     let told = format!("{seen:?}");
@@ -45,13 +46,14 @@ async fn reason(context: &ProbeContext, kind: &str, port: u16, more: Value) -> S
 fn login(kind: &str, security: &str, password: &str) -> Value {
     let mut login = json!({ "security": security, "username": USER, "password": password });
     if kind == "postgres" {
-        // PostgreSQL would take the database named as the user, and there is no such database.
+        // PostgreSQL defaults to a database named after the user, which doesn't exist.
         login["database"] = json!("postgres");
     }
     json!({ "login": login })
 }
 
-/// What every server must show: each fault has its own reason. `login` of the right user by `security`.
+/// Asserts that a valid login succeeds with the given `security` mode, and that each kind of
+/// failure has a distinct reason.
 async fn shows_each_fault(authority: &Authority, kind: &str, port: u16, security: &str) {
     let trusting = context(trusted(authority.pem().as_bytes()));
     let check = async |port, more| reason(&trusting, kind, port, more).await;
@@ -59,6 +61,7 @@ async fn shows_each_fault(authority: &Authority, kind: &str, port: u16, security
     assert_eq!(check(port, login(kind, security, PASSWORD)).await, "", "{kind}");
     let refused = check(port, login(kind, security, "s3cret-wrong")).await;
     assert!(refused.starts_with(&format!("{kind}_login ")), "{kind}: {refused}");
+
     for (port, word) in [
         (reserved_port(), "connect_refused"),
         (odd(b""), "timeout_processing"),
@@ -67,6 +70,7 @@ async fn shows_each_fault(authority: &Authority, kind: &str, port: u16, security
         let found = check(port, json!({ "timeout": "1s" })).await;
         assert!(found.starts_with(word), "{kind} {word}: {found}");
     }
+
     if security != "none" {
         let doubting = context(Roots::default());
         let found = reason(&doubting, kind, port, login(kind, security, PASSWORD)).await;
@@ -74,13 +78,15 @@ async fn shows_each_fault(authority: &Authority, kind: &str, port: u16, security
     }
 }
 
-/// With the right user, a wrong password, and without a login.
+/// Returns the options for a valid login, a wrong password and no login, each with whether it
+/// should succeed.
 fn ways(kind: &str, security: &str) -> [(Value, bool); 3] {
     let of = |password| login(kind, security, password);
     [(of(PASSWORD), true), (of("s3cret-wrong"), false), (json!({}), true)]
 }
 
-/// After many checks, each in one of the `ways` with the answer that it must have, it takes everybody's connections.
+/// Runs `cases` repeatedly and asserts each outcome, to show that repeated checks don't get the
+/// agent blocked.
 async fn stays_well(context: &ProbeContext, kind: &str, port: u16, ways: [(Value, bool); 3]) {
     let checks =
         std::env::var("HYPERVERGE_TEST_CHECKS").map_or(12, |text| text.parse().expect("a number"));
@@ -120,6 +126,7 @@ async fn databases() {
     let (_postgres, postgres) = logins::postgres(&authority);
     let (_redis, [redis, rediss]) = logins::redis(&authority);
     let context = context(trusted(authority.pem().as_bytes()));
+
     for (kind, port) in [("mysql", mysql), ("postgres", postgres)] {
         shows_each_fault(&authority, kind, port, "starttls").await;
         stays_well(&context, kind, port, ways(kind, "none")).await;
@@ -131,6 +138,7 @@ async fn databases() {
         let asserted = json!({ "assert": [format!("{kind}.version.matches(\"^1[0-9]\")")], "login": of(own)["login"] });
         assert_eq!(reason(&context, kind, port, asserted).await, "");
     }
+
     for (user, password, security) in
         [("md5", PASSWORD, "none"), ("plain", PASSWORD, "starttls"), ("unicode", "pä²ss", "none")]
     {
@@ -141,16 +149,19 @@ async fn databases() {
             "{user}"
         );
     }
+
     let in_the_clear = json!({ "login": { "username": "plain", "password": PASSWORD } });
     assert!(
         reason(&context, "postgres", postgres, in_the_clear).await.starts_with("unsupported_spec ")
     );
+
     for (port, security) in [(redis, "none"), (rediss, "tls")] {
         let of = |password| json!({ "login": { "security": security, "password": password } });
         assert_eq!(reason(&context, "redis", port, of(PASSWORD)).await, "");
         let refused = reason(&context, "redis", port, of("s3cret-wrong")).await;
         assert!(refused.starts_with("redis_login "), "{refused}");
     }
+
     let of = |password| json!({ "login": { "password": password } });
     let ways = [(of(PASSWORD), true), (of("s3cret-wrong"), false), (json!({}), true)];
     stays_well(&context, "redis", redis, ways).await;
@@ -177,6 +188,7 @@ async fn ssh_servers_are_known_by_their_keys() {
         let ways = [(of(fingerprint), true), (of(&other), false), (json!({}), true)];
         stays_well(&context, "ssh", port, ways).await;
     }
+
     let (_sshd, old, _) = logins::sshd(&["ed25519 -b 256"], "diffie-hellman-group16-sha512");
     assert!(reason(&context, "ssh", old, json!({})).await.starts_with("unsupported_spec "));
     for (port, word) in [(reserved_port(), "connect_refused"), (odd(b""), "timeout_processing")] {

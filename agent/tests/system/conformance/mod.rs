@@ -1,8 +1,8 @@
-//! The probes against servers that others wrote, from Debian's packages.
+//! Tests the probes against third-party servers from Debian packages.
 //!
-//! `scripts/set-up servers` installs them; a test that does not find its server
-//! fails. To add a server: a file under `servers/` that writes its
-//! configuration and starts it, and a file here with what it must show.
+//! Install the servers with `scripts/set-up servers`. A test fails if its server is missing. To add
+//! a server, create a module in `servers/` that configures and starts it, and a module here for its
+//! tests.
 
 mod dns;
 mod http;

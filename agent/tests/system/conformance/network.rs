@@ -1,12 +1,15 @@
-//! A network of a test's own: hosts that are network namespaces, joined by
-//! virtual cables, in a user namespace, so that no test needs to be root or
-//! touches the machine's network.
+//! Isolated test networks made of network namespaces and veth pairs. They live in a user namespace,
+//! so tests don't need root and can't affect the machine's network.
 //!
-//! The test starts itself again inside, and the body runs there. Set-ups are
-//! shell with these words: `host NAME` makes a host; `link NEAR-NAME HOST FAR-NAME
-//! ADDRESSES…` lays a cable from here to one, `join HOST NAME HOST NAME ADDRESSES…`
-//! between two (each side's addresses in turn, IPv4 and IPv6); `on HOST COMMAND…`
-//! runs something there.
+//! A test re-executes itself inside the namespace, and its body runs there. Setup scripts can use
+//! these shell functions:
+//!
+//! - `host NAME` creates a host.
+//! - `link LOCAL-DEV HOST REMOTE-DEV ADDRESSES…` connects the local host to `HOST`.
+//! - `join HOST DEV HOST DEV ADDRESSES…` connects two other hosts.
+//! - `on HOST COMMAND…` runs a command on `HOST`.
+//!
+//! `ADDRESSES` lists the IPv4 address of each side, followed by the IPv6 address of each side.
 
 use std::future::Future;
 use std::process::Command;
@@ -58,30 +61,31 @@ trap 'kill ${hosts:-} 2>/dev/null || true' EXIT
 settled ""
 "#;
 
-/// What is around a test.
+/// The isolated network in which a test runs.
 pub(crate) struct Network {
     script: String,
     privileges: String,
 }
 
 impl Network {
-    /// A network made by each of `setups` in turn.
+    /// Creates a network that is configured by running each script in `setups` in order.
     pub(crate) fn new(setups: &[&str]) -> Self {
         Self { script: setups.concat(), privileges: String::new() }
     }
 
-    /// Runs the body without one of the capabilities, or without `all`.
+    /// Drops the named capability before running the test. Pass `all` to drop every capability.
     pub(crate) fn without_capability(mut self, name: &str) -> Self {
         self.privileges = format!("setpriv --bounding-set=-{name} --inh-caps=-all");
         self
     }
 
-    /// Runs `body` inside; `test` is the name of the calling test below `conformance`.
+    /// Runs `body` inside the network. `test_name` is the calling test's path relative to
+    /// `conformance`.
     pub(crate) fn run<F: Future<Output = ()>>(self, test: &str, body: impl FnOnce() -> F) {
         run_in_each([self], test, body);
     }
 
-    /// Starts the test again inside.
+    /// Re-executes the test inside new namespaces, and asserts that it passes.
     fn enter(self, test: &str) {
         let exe = std::env::current_exe().expect("this program");
         let exe = exe.to_str().expect("a path");
@@ -89,12 +93,14 @@ impl Network {
         let again = format!(
             "{privileges} '{exe}' --exact 'conformance::{test}' --nocapture --test-threads 1"
         );
+
         let done = Command::new("unshare")
             .args(["--user", "--map-root-user", "--net", "--mount", "sh", "-euc"])
             .arg(format!("{WORDS}{script}\n{again}"))
             .env(INSIDE, "1")
             .output()
             .expect("unshare, of util-linux");
+
         let says = String::from_utf8_lossy(&done.stdout);
         let complains = String::from_utf8_lossy(&done.stderr);
         let passed = done.status.success() && says.contains("1 passed");

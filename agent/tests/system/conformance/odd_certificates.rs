@@ -1,5 +1,5 @@
-//! Certificates as nobody should write them any more and some houses do: what is their
-//! failure, and what other clients get along with.
+//! Tests for the non-standard certificates that some private CAs issue: which are accepted for
+//! compatibility with other clients, and how the rest are reported.
 
 use crate::conformance::servers::{openssl, s_server};
 use crate::conformance::zoo::{NAME, address, check, ended, facts, trusting};
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 const P256: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
 const RSA: &str = "-newkey rsa:2048";
 
-/// A folder with `ca.pem`, an authority that OpenSSL made, and its key.
+/// Creates a CA with OpenSSL, and returns the directory containing `ca.pem` and `ca.key`.
 fn house() -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
     let made = format!("req -x509 {P256} -nodes -subj /CN=House -keyout ca.key -out ca.pem");
@@ -20,8 +20,8 @@ fn house() -> TempDir {
     dir
 }
 
-/// Makes `key.pem`, and by the authority in `dir` its certificate `cert.pem` with the
-/// `extensions`, of which none make it one of X.509 version 1.
+/// Creates `key.pem` and `cert.pem`, signed by the CA in `dir`. If `extensions` is empty, the
+/// certificate is X.509 v1.
 fn issue(dir: &Path, key: &str, extensions: &str) {
     openssl(dir, &format!("req -new {key} -nodes -subj /CN=Beast -keyout key.pem -out request"));
     let mut sign = "x509 -req -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 \
@@ -42,7 +42,7 @@ fn names() -> String {
     format!("subjectAltName=DNS:{NAME}\n")
 }
 
-/// Trusts an authority that issued nothing.
+/// Returns a context that trusts an unrelated CA.
 fn stranger() -> ProbeContext {
     trusting(read(&house(), "ca.pem"))
 }
@@ -59,8 +59,9 @@ async fn an_authority_may_sign_with_a_longer_digest_than_its_key_asks_for() {
         let sign = "x509 -req -sha512 -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 \
                     -extfile extensions -out cert.pem";
         openssl(dir.path(), sign);
+
         let (context, at) = (trusting(read(&dir, "ca.pem")), address());
-        // In TLS 1.2 a server may pair any digest that was offered with its own curve.
+        // In TLS 1.2, a server may combine its key's curve with any offered digest.
         let _server = s_server(dir, at, &["-tls1_2", "-sigalgs", "ECDSA+SHA512"]);
         ended(&check(&context, "tls", at, json!({})).await, Outcome::Ok, None);
     }
@@ -94,11 +95,12 @@ async fn a_certificate_of_version_1_that_the_monitor_names_can_name_no_host() {
     openssl(dir.path(), "x509 -req -in request -signkey key.pem -days 30 -out cert.pem");
     let named = json!({ "tls": { "ca": read(&dir, "cert.pem") } });
     let _server = s_server(dir, at, &[]);
+
     for kind in ["tls", "http"] {
         let seen = check(&stranger(), kind, at, named.clone()).await;
         ended(&seen, Outcome::Fail, Some(Reason::TlsWrongHost));
         assert!(seen.message.ends_with("names no host"), "{seen:?}");
-        // Not named, it is nothing but what it says of itself.
+        // Unless the monitor trusts it, the certificate is rejected as self-signed.
         let seen = check(&stranger(), kind, at, json!({})).await;
         ended(&seen, Outcome::Fail, Some(Reason::TlsSelfSigned));
     }
@@ -122,13 +124,15 @@ async fn what_no_client_takes_is_said_in_plain_words() {
         issue(dir.path(), P256, &extensions);
         let (authority, leaf) = (read(&dir, "ca.pem"), read(&dir, "cert.pem"));
         let _server = s_server(dir, at, &[]);
+
         for kind in ["tls", "http"] {
             let seen = check(&trusting(authority.clone()), kind, at, json!({})).await;
             ended(&seen, Outcome::Fail, Some(reason));
             assert_eq!(seen.message, format!("the certificate of {NAME}:{} {says}", at.port()));
         }
         if extensions.contains("critical") {
-            // Nor does its being named make the extension a known one.
+            // An unknown critical extension is rejected even if the monitor explicitly trusts the
+            // certificate.
             let named = json!({ "tls": { "ca": leaf } });
             let seen = check(&stranger(), "tls", at, named).await;
             ended(&seen, Outcome::Fail, Some(reason));
@@ -143,7 +147,7 @@ async fn a_server_may_show_what_could_be_an_authority() {
     for (key, extensions, wrong) in [
         (P256, authority(""), None),
         (RSA, names() + "basicConstraints=CA:TRUE,pathlen:0\n", None),
-        // By every other rule as ever.
+        // All other verification rules still apply.
         (P256, authority("extendedKeyUsage=clientAuth\n"), Some(Reason::TlsHandshake)),
         (
             P256,
@@ -155,13 +159,14 @@ async fn a_server_may_show_what_could_be_an_authority() {
         issue(dir.path(), key, &extensions);
         let house_pem = read(&dir, "ca.pem");
         let _server = s_server(dir, at, &[]);
+
         for kind in ["tls", "http"] {
             let outcome = if wrong.is_some() { Outcome::Fail } else { Outcome::Ok };
             let seen = check(&trusting(house_pem.clone()), kind, at, json!({})).await;
             ended(&seen, outcome, wrong);
             let own = json!({ "tls": { "ca": house_pem } });
             ended(&check(&stranger(), kind, at, own).await, outcome, wrong);
-            // An authority of the same name that did not sign it.
+            // A different CA with the same name must not validate the certificate.
             if wrong.is_none() {
                 let seen = check(&stranger(), kind, at, json!({})).await;
                 ended(&seen, Outcome::Fail, Some(Reason::TlsUnknownIssuer));

@@ -1,4 +1,4 @@
-//! Kinds `websocket`, `grpc` and `udp` against programs that others wrote.
+//! Tests the WebSocket, gRPC and UDP probes against independent server implementations.
 
 use crate::conformance::http_site::{NAME, id};
 use crate::conformance::servers::logins::odd;
@@ -19,13 +19,14 @@ fn context(roots: Roots) -> ProbeContext {
     ProbeContext::new(settings).expect("a context")
 }
 
-/// The reason's word of one check, or nothing if it is well.
+/// Runs a check and returns its failure reason, or an empty string on success.
 async fn reason(context: &ProbeContext, kind: &str, target: &str, more: Value) -> String {
     let mut spec = json!({ "name": "peer", "kind": kind, "target": target, "timeout": "10s", "network": { "addresses": ["127.0.0.1"] } });
     for (key, value) in more.as_object().expect("an object") {
         spec[key] = value.clone();
     }
     let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("a good monitor");
+
     let seen = probe::run(context, &spec, &id()).await;
     let told = format!("{seen:?}");
     assert!(!told.contains("s3cret"), "{kind} {more}: {told}");
@@ -35,8 +36,8 @@ async fn reason(context: &ProbeContext, kind: &str, target: &str, more: Value) -
     }
 }
 
-/// The ports for WebSocket and gRPC, in the clear and over TLS each. Then those of gRPC with a token,
-/// and without a health service.
+/// Starts the Python test servers. Returns the ports for WebSocket, WebSocket over TLS, gRPC, gRPC
+/// over TLS, gRPC with token authentication, and gRPC without a health service.
 fn peers(authority: &Authority) -> (Daemon, [u16; 6]) {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect("see scripts/test-environment");
     let dir = tempfile::tempdir().expect("a folder");
@@ -73,6 +74,7 @@ async fn a_socket_is_opened_and_spoken_on() {
         assert_eq!(found[0], found[1], "{path} {more}");
         found.remove(0)
     };
+
     let login = json!({ "authorization": "Bearer s3cret-token" });
     for (path, more, expected) in [
         ("/", json!({}), ""),
@@ -91,6 +93,7 @@ async fn a_socket_is_opened_and_spoken_on() {
     ] {
         assert_eq!(check(path, more.clone()).await, expected, "{path} {more}");
     }
+
     let doubting = context(Roots::default());
     let target = format!("wss://{NAME}:{secure}/");
     assert!(reason(&doubting, "websocket", &target, json!({})).await.starts_with("tls_"));
@@ -119,10 +122,12 @@ async fn a_service_says_whether_it_is_serving() {
             assert_eq!(found, expected, "{service}, TLS: {tls}");
         }
     }
+
     let doubting = context(Roots::default());
     let target = format!("{NAME}:{secure}");
     let found = reason(&doubting, "grpc", &target, json!({ "grpc": { "tls": true } })).await;
     assert!(found.starts_with("tls_"), "{found}");
+
     for (port, metadata, expected) in [
         (private, json!({ "Authorization": "Bearer s3cret-token" }), ""),
         (private, json!({ "authorization": "Bearer s3cret-wrong" }), "grpc_login"),
@@ -131,6 +136,7 @@ async fn a_service_says_whether_it_is_serving() {
         let options = json!({ "grpc": { "metadata": metadata } });
         assert_eq!(reason(&trusting, "grpc", &format!("{NAME}:{port}"), options).await, expected);
     }
+
     let nobody = format!("{NAME}:{}", reserved_port());
     assert_eq!(reason(&trusting, "grpc", &nobody, json!({})).await, "connect_refused");
 }
@@ -147,6 +153,7 @@ async fn a_datagram_is_answered_as_expected_or_not() {
             }
         }
     });
+
     let context = context(Roots::default());
     for (options, expected) in [
         (json!({ "send": "hi" }), ""),
@@ -158,6 +165,7 @@ async fn a_datagram_is_answered_as_expected_or_not() {
         let more = json!({ "udp": options, "timeout": "1s" });
         assert_eq!(reason(&context, "udp", &target, more).await, expected, "{options}");
     }
+
     let nobody = format!("{NAME}:{}", reserved_port());
     let found = reason(&context, "udp", &nobody, json!({ "udp": { "send": "hi" } })).await;
     assert_eq!(found, "connect_refused");

@@ -1,5 +1,4 @@
-//! `kind: tcp`, and `kind: tls` after a dialogue in the clear, against nginx,
-//! aiosmtpd and PostgreSQL.
+//! Tests the TCP probe and STARTTLS against nginx, aiosmtpd and PostgreSQL.
 
 use crate::conformance::http_site::{NAME, Site, id};
 use crate::conformance::servers::{Authority, Daemon, reserved_port, trusted};
@@ -62,10 +61,11 @@ async fn every_way_an_answer_can_go_has_its_own_reason() {
             assert_eq!(seen.details.is_some(), tls);
         }
     }
+
     let target = format!("{NAME}:{}", site.plain.port());
     let seen = check(&context, "tcp", &target, json!({})).await;
     ended(&seen, Outcome::Ok, None);
-    // Who does not speak TLS cannot shake hands.
+    // A TLS check of a plaintext port fails during the handshake.
     failed(&check(&context, "tls", &target, json!({})).await, Reason::TlsHandshake);
     let nobody = format!("{NAME}:{}", reserved_port());
     for kind in ["tcp", "tls"] {
@@ -73,7 +73,7 @@ async fn every_way_an_answer_can_go_has_its_own_reason() {
     }
 }
 
-/// aiosmtpd with STARTTLS, from the tests' Python.
+/// Starts aiosmtpd with STARTTLS, using the test environment's Python.
 fn smtp(authority: &Authority, at: SocketAddr) -> Daemon {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect("see scripts/test-environment");
     let dir = tempfile::tempdir().expect("a folder");
@@ -96,13 +96,15 @@ async fn mail_begins_in_the_clear() {
     };
     let context = ProbeContext::new(settings).expect("a context");
     let target = format!("{NAME}:{}", at.port());
+
     let starttls = json!({ "tls": { "starttls": "smtp" } });
     let seen = check(&context, "tls", &target, starttls).await;
     ended(&seen, Outcome::Ok, None);
     let facts = seen.details.expect("details").tls.expect("facts");
     assert_eq!((facts.issuer.as_str(), facts.version.as_str()), ("Test Authority", "1.3"));
     assert!(seen.phases.processing.is_some() && seen.phases.transfer.is_some());
-    // The dialogue goes on above TLS, by section `tls` or step by step.
+
+    // Steps can continue over TLS, whether it is started by a `starttls` step or by `tls.starttls`.
     let steps = json!([
         { "expect_regex": "^220 " }, { "send": "EHLO probe.test\r\n" }, { "expect": "STARTTLS" },
         { "send": "STARTTLS\r\n" }, { "expect": "220 " }, "starttls",
@@ -118,6 +120,7 @@ async fn mail_begins_in_the_clear() {
         "tcp": { "steps": [{ "send": "NOOP\r\n" }, { "expect_regex": "^250 " }] },
     });
     ended(&check(&context, "tcp", &target, after).await, Outcome::Ok, None);
+
     let other = json!({ "tls": { "starttls": "imap" } });
     failed(&check(&context, "tls", &target, other).await, Reason::Starttls);
 }
@@ -132,6 +135,7 @@ async fn a_database_without_tls_refuses_it() {
         ..ProbeSettings::default()
     };
     let context = ProbeContext::new(settings).expect("a context");
+
     ended(&check(&context, "tcp", &target, json!({})).await, Outcome::Ok, None);
     let starttls = json!({ "tls": { "starttls": "postgres" } });
     let seen = check(&context, "tls", &target, starttls).await;

@@ -1,5 +1,5 @@
-//! A zoo of broken certificates and outdated servers, each with its own reason,
-//! for `kind: tls` and for https alike.
+//! Tests that TLS and HTTPS checks report a specific reason for each kind of invalid certificate
+//! and outdated server.
 
 use crate::conformance::servers::{
     Daemon, caddy, nginx, openssl, reserved_port, s_server, trusted,
@@ -20,13 +20,13 @@ pub(crate) const NAME: &str = "good.test";
 
 type Issuer = CertifiedIssuer<'static, KeyPair>;
 
-/// A root that is trusted, and an authority below it.
+/// A trusted root CA and an intermediate that it has signed.
 struct Keeper {
     root: Issuer,
     intermediate: Issuer,
 }
 
-/// What a server shows: its chain and key, in PEM form.
+/// A certificate chain and its private key, in PEM format.
 struct Beast {
     chain: String,
     key: String,
@@ -60,7 +60,7 @@ impl Keeper {
         Self { root, intermediate }
     }
 
-    /// A certificate by `issuer`, sent with `rest` of the chain.
+    /// Issues a certificate from `issuer`, and appends `intermediates` to its chain.
     fn beast(params: CertificateParams, issuer: &Issuer, rest: &[&Issuer]) -> Beast {
         let key = key();
         let leaf = params.signed_by(&key, issuer).expect("a certificate");
@@ -72,13 +72,13 @@ impl Keeper {
         Self::beast(params, &self.intermediate, &[&self.intermediate])
     }
 
-    /// Checks `at` as `kind` (`tls` or `http`), with `more` in the monitor.
+    /// Runs a check of type `kind` (`tls` or `http`) against `addr`, trusting this PKI's root.
     async fn check(&self, kind: &str, at: SocketAddr, more: Value) -> Observation {
         check(&trusting(self.root.pem()), kind, at, more).await
     }
 }
 
-/// Trusts the authorities in `pem` beside the public ones.
+/// Returns a context that trusts the CAs in `pem` as well as the public roots.
 pub(crate) fn trusting(pem: String) -> ProbeContext {
     let settings = ProbeSettings {
         egress: EgressPolicy { allow: vec!["127.0.0.0/8".parse().expect("a network")] },
@@ -114,7 +114,7 @@ pub(crate) fn address() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], reserved_port()))
 }
 
-/// One nginx that shows each of `beasts` at an address of its own.
+/// Starts an nginx instance that serves each identity on a separate address.
 fn enclose(beasts: &[&Beast]) -> (Daemon, Vec<SocketAddr>) {
     let dir = tempfile::tempdir().expect("a folder");
     let mut servers = String::new();
@@ -159,6 +159,7 @@ async fn each_broken_certificate_has_its_own_reason() {
     early.not_before = date_time_ymd(2085, 1, 1);
     let own_key = key();
     let own = leaf(NAME).self_signed(&own_key).expect("a certificate");
+
     let zoo = [
         (keeper.ordinary(leaf(NAME)), None, ""),
         (keeper.ordinary(expired), Some(Reason::TlsExpired), "has expired"),
@@ -179,7 +180,7 @@ async fn each_broken_certificate_has_its_own_reason() {
             Some(Reason::TlsIncompleteChain),
             "\"Zoo Intermediate\"",
         ),
-        // As servers should: all but the root, which nobody here knows.
+        // The chain correctly omits only the root, but that root is untrusted.
         (
             Keeper::beast(leaf(NAME), &hers, &[&hers]),
             Some(Reason::TlsUnknownIssuer),
@@ -196,6 +197,7 @@ async fn each_broken_certificate_has_its_own_reason() {
             "\"Old Intermediate\", which has expired",
         ),
     ];
+
     let beasts: Vec<&Beast> = zoo.iter().map(|(beast, ..)| beast).collect();
     let (_nginx, addresses) = enclose(&beasts);
     for ((_, reason, says), at) in zoo.iter().zip(addresses) {
@@ -205,7 +207,8 @@ async fn each_broken_certificate_has_its_own_reason() {
             ended(&seen, outcome, *reason);
             assert!(seen.message.contains(says), "{seen:?}");
             assert_eq!(facts(&seen).subject, "The Beast");
-            // Who only looks sees the same certificate.
+
+            // With verification disabled, the check succeeds and reports the same certificate.
             let section = if kind == "tls" { "tls" } else { "http" };
             let look = keeper.check(kind, at, json!({ section: { "verify": false } })).await;
             ended(&look, Outcome::Ok, None);
@@ -224,15 +227,17 @@ async fn facts_pins_and_days_of_a_good_chain() {
         let facts = facts(&seen).clone();
         assert_eq!((facts.version.as_str(), facts.issuer.as_str()), ("1.3", "Zoo Intermediate"));
         assert!(facts.cipher.starts_with("TLS_"), "{facts:?}");
-        // 2090 and 2089.
+        // The leaf expires in 2090 and the intermediate in 2089.
         assert_eq!((facts.leaf_expires_s, facts.chain_expires_s), (3_786_912_000, 3_755_376_000));
         assert_eq!(seen.certificate_expires_s, Some(facts.leaf_expires_s));
+
         let pinned = |pin: &str| json!({ "tls": { "pins": [pin] } });
         let seen = keeper.check(kind, at[0], pinned(&facts.fingerprint)).await;
         ended(&seen, Outcome::Ok, None);
         let seen = keeper.check(kind, at[0], pinned(&"0".repeat(64))).await;
         ended(&seen, Outcome::Fail, Some(Reason::TlsPin));
     }
+
     let offering = |protocol: &str| json!({ "tls": { "alpn": [protocol] } });
     ended(&keeper.check("tls", at[0], offering("http/1.1")).await, Outcome::Ok, None);
     let seen = keeper.check("tls", at[0], offering("imap")).await;
@@ -241,7 +246,8 @@ async fn facts_pins_and_days_of_a_good_chain() {
     ended(&keeper.check("tls", at[0], newest).await, Outcome::Ok, None);
 }
 
-/// A folder with `cert.pem` and `key.pem` that OpenSSL made, by the keeper's root.
+/// Uses OpenSSL to issue a certificate from the root of `pki`. Returns the directory containing
+/// `cert.pem` and `key.pem`.
 fn issued(keeper: &Keeper, key: &str, digest: &str) -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
     let write = |name: &str, text: &str| {
@@ -250,6 +256,7 @@ fn issued(keeper: &Keeper, key: &str, digest: &str) -> TempDir {
     write("ca.pem", &keeper.root.pem());
     write("ca.key", &keeper.root.key().serialize_pem());
     write("names", &format!("subjectAltName=DNS:{NAME}\n"));
+
     let request = format!("req -new {key} -nodes -subj /CN=Beast -keyout key.pem -out request");
     openssl(dir.path(), &request);
     let sign = format!(
@@ -274,9 +281,10 @@ async fn weak_servers_are_weak() {
         ("-newkey rsa:1024", "-sha256", &any, "of only 1024 bits"),
         (EC, "-sha256", &["-tls1_1", "-cipher", "ALL:@SECLEVEL=0"], versions),
         (EC, "-sha256", &["-tls1", "-cipher", "ALL:@SECLEVEL=0"], versions),
-        // Without forward secrecy.
+        // This cipher suite lacks forward secrecy.
         (RSA, "-sha256", &["-tls1_2", "-cipher", "AES128-SHA"], "no cipher"),
     ];
+
     for (key, digest, options, says) in zoo {
         let at = address();
         let _server = s_server(issued(&keeper, key, digest), at, options);
@@ -296,7 +304,7 @@ const P521: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-521";
 #[tokio::test]
 async fn a_server_with_a_key_of_p_521_is_verified() {
     let keeper = Keeper::new();
-    // In TLS 1.2 it looks for the curve among our groups too.
+    // In TLS 1.2, the server also requires its curve to be among the client's supported groups.
     for options in [&[][..], &["-tls1_3"], &["-tls1_2"]] {
         let at = address();
         let _server = s_server(issued(&keeper, P521, "-sha256"), at, options);
@@ -338,8 +346,8 @@ async fn a_kind_of_key_that_this_agent_lacks_is_not_called_old() {
     }
 }
 
-/// A folder with a certificate by an authority of its own, both made by OpenSSL;
-/// the authority's has the key `key`. Also the authority's certificate.
+/// Uses OpenSSL to create a CA with `key_args` and issue a certificate from it. Returns the
+/// directory and the CA's certificate.
 fn issued_by(key: &str, digest: &str) -> (TempDir, String) {
     let dir = tempfile::tempdir().expect("a folder");
     let path = dir.path();
@@ -350,6 +358,7 @@ fn issued_by(key: &str, digest: &str) -> (TempDir, String) {
             "req -x509 {key} -nodes -subj /CN=House -days 30 {digest} -keyout ca.key -out ca.pem"
         ),
     );
+
     let leaf = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
     openssl(path, &format!("req -new {leaf} -nodes -subj /CN=Beast -keyout key.pem -out request"));
     openssl(
@@ -370,10 +379,12 @@ async fn an_authority_of_the_house_may_sign_with_p_521() {
         let at = address();
         let _server = s_server(dir, at, &[]);
         ended(&check(&trusting(house.clone()), "http", at, json!({})).await, Outcome::Ok, None);
-        // As the monitor's own.
+
+        // The CA also works when it is configured on the monitor.
         let own = json!({ "tls": { "ca": house } });
         ended(&check(&trusting(Keeper::new().root.pem()), "tls", at, own).await, Outcome::Ok, None);
-        // Another authority by the same name.
+
+        // A different CA with the same name must not validate the certificate.
         let (_, namesake) = issued_by(P521, digest);
         let seen = check(&trusting(namesake), "tls", at, json!({})).await;
         ended(&seen, Outcome::Fail, Some(Reason::TlsUnknownIssuer));
@@ -386,10 +397,12 @@ async fn what_an_authority_of_the_house_signs_with_is_its_own_affair() {
         issued_by("-newkey ec -pkeyopt ec_paramgen_curve:brainpoolP256r1", "-sha256");
     let at = address();
     let _server = s_server(dir, at, &[]);
-    // This agent cannot tell; that says nothing of the server.
+
+    // The agent can't verify Brainpool signatures, which isn't a failure of the server.
     let seen = check(&trusting(house), "tls", at, json!({})).await;
     ended(&seen, Outcome::Unsupported, Some(Reason::UnsupportedKind));
-    // Nobody here knows the house, nor can it be verified.
+
+    // If the CA isn't trusted either, the check fails.
     let seen = check(&trusting(Keeper::new().root.pem()), "tls", at, json!({})).await;
     assert_eq!(seen.outcome, Outcome::Fail, "{seen:?}");
 }
@@ -442,11 +455,12 @@ async fn whoever_asks_is_judged_alike_in_every_version_of_http() {
         at.port()
     );
     let _caddy = caddy(dir, &site, &[at]);
+
     for version in ["1.1", "2", "3"] {
         for (issuer, good) in [(Some(&keeper.root), true), (Some(&stranger), false), (None, false)]
         {
-            // With client certificates Caddy 2.6 takes a QUIC connection's name for another
-            // host than the request's, and says 421; but then it has let us in.
+            // With client certificates over QUIC, Caddy 2.6 wrongly detects a host mismatch and
+            // returns 421. That still shows that the certificate was accepted.
             let expect = json!({ "status": ["200", "421"] });
             let mut more = json!({ "http": { "version": version }, "expect": expect });
             if let Some(issuer) = issuer {

@@ -1,4 +1,4 @@
-//! The login to PostgreSQL, in the way that the server asks for.
+//! PostgreSQL authentication, using whichever method the server requests.
 
 use super::message::{failed, message, next};
 use super::scram::{Begun, Expected, Prover, Unanswered};
@@ -11,10 +11,10 @@ use hyperverge_protocol::outcome::{Observation, Reason};
 use hyperverge_protocol::probes::{FactValue, postgres};
 use md5::{Digest, Md5};
 
-/// Version 3.0 of the protocol.
+/// Protocol version 3.0.
 const PROTOCOL: i32 = 3 << 16;
 const SCRAM: &str = "SCRAM-SHA-256";
-// What the server asks for.
+// Authentication request codes sent by the server.
 const NOTHING: i32 = 0;
 const PASSWORD: i32 = 3;
 const MD5: i32 = 5;
@@ -29,7 +29,7 @@ pub(super) struct User {
     prover: Prover,
 }
 
-/// How far a login with SCRAM has come.
+/// The state of a SCRAM exchange.
 #[derive(Default)]
 struct Scram<'a> {
     begun: Option<Begun<'a>>,
@@ -50,7 +50,7 @@ impl User {
             body.extend(word.as_bytes());
             body.push(0);
         }
-        // Only this message has no type.
+        // Unlike other messages, the startup message has no type byte.
         message(b' ', &body)[1..].to_vec()
     }
 
@@ -77,7 +77,7 @@ impl User {
         }
     }
 
-    /// The answer to a request for authentication, if it needs one.
+    /// Returns the response to an authentication request, or `None` if no response is needed.
     fn answer<'a>(
         &'a self,
         request: &[u8],

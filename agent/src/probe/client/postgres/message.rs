@@ -1,4 +1,4 @@
-//! The messages of PostgreSQL's protocol.
+//! Encodes and decodes PostgreSQL protocol messages.
 
 use crate::probe::client::{refused, strange};
 use crate::probe::conversation::Conversation;
@@ -7,9 +7,11 @@ use crate::probe::failure::Failure;
 use crate::probe::limits;
 use hyperverge_protocol::probes::postgres;
 
-/// Error codes about the user, the password or the database. Two digits stand for a whole class.
+/// SQLSTATE codes for a bad username, password or database. A two-character entry matches a whole
+/// class.
 const ABOUT_USER: [&str; 3] = ["28", "3D000", "42501"];
-/// PgBouncer has one code for nearly every error, so its text decides.
+/// PgBouncer uses this code for almost every error, so login errors have to be recognised by their
+/// text.
 const OF_POOLER: &str = "08P01";
 const POOLER_ABOUT_USER: [&str; 6] = [
     "authentication failed",
@@ -20,7 +22,7 @@ const POOLER_ABOUT_USER: [&str; 6] = [
     "SSL required",
 ];
 
-/// A message from the server: its type and its content.
+/// A server message, as `(type byte, body)`.
 pub(super) type Message = (u8, Vec<u8>);
 
 pub(super) fn message(kind: u8, body: &[u8]) -> Vec<u8> {
@@ -28,7 +30,7 @@ pub(super) fn message(kind: u8, body: &[u8]) -> Vec<u8> {
     [&[kind], &length[..], body].concat()
 }
 
-/// The message at position `at` of the answer.
+/// Reads the message at `offset` in the current response, and advances `offset` past it.
 pub(super) async fn next(
     talk: &mut Conversation<'_>,
     at: &mut usize,
@@ -51,7 +53,7 @@ pub(super) async fn next(
     }
 }
 
-/// The failure for an error message. Its code decides whether the user is the cause.
+/// Converts an `ErrorResponse` into a failure, using its SQLSTATE to recognise login errors.
 pub(super) fn failed(talk: &Conversation<'_>, error: &[u8]) -> Failure {
     let fields: Vec<String> =
         error.split(|byte| *byte == 0).map(|f| String::from_utf8_lossy(f).into_owned()).collect();
@@ -64,7 +66,7 @@ pub(super) fn failed(talk: &Conversation<'_>, error: &[u8]) -> Failure {
     }
 }
 
-/// Whether the error comes from PgBouncer's own database, which knows no `SELECT`.
+/// Returns `true` if the error is from PgBouncer's admin console, which doesn't support `SELECT`.
 pub(super) fn is_pooler_console(error: &[u8]) -> bool {
     let mut fields = error.split(|byte| *byte == 0);
     fields.any(|field| field.starts_with(b"Minvalid command 'SELECT 1'"))

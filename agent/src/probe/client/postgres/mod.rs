@@ -1,5 +1,6 @@
-//! `kind: postgres`: a login and `SELECT 1` (PostgreSQL documentation, "Frontend/Backend
-//! Protocol").
+//! The PostgreSQL client, for `kind: postgres`. Logs in and runs `SELECT 1`.
+//!
+//! See "Frontend/Backend Protocol" in the PostgreSQL documentation.
 
 mod login;
 mod message;
@@ -16,10 +17,10 @@ use hyperverge_protocol::probes::postgres;
 use login::User;
 use message::{failed, is_pooler_console, message, next};
 
-/// A user that does not exist.
+/// A non-existent user, sent when the monitor has no credentials.
 const NOBODY: &str = "hyperverge-agent";
 
-/// The credentials, if there are any.
+/// A PostgreSQL client, holding the monitor's credentials, if any.
 #[derive(Debug)]
 pub struct Postgres(Option<User>);
 
@@ -33,7 +34,7 @@ impl Client for Postgres {
 }
 
 impl Dialogue for Postgres {
-    /// `Terminate`.
+    /// The `Terminate` message.
     const GOODBYE: &[u8] = b"X\0\0\0\x04";
 
     fn has_to_leave(&self) -> bool {
@@ -61,18 +62,19 @@ impl Dialogue for Postgres {
     }
 }
 
-/// Starts a login and leaves before it ends. psql does the same before it asks for a password, so
-/// servers do not log it.
+/// Starts a login and disconnects before authenticating. Servers don't log this, because psql does
+/// the same before prompting for a password.
 async fn greet(talk: &mut Conversation<'_>, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
     let nobody = User::new(NOBODY, &LoginOptions::default());
     talk.say(&nobody.hello(), deadline).await?;
     match next(talk, &mut 0, deadline).await? {
         (b'E', error) => match failed(talk, &error) {
-            // The server works for other users.
+            // Rejecting the placeholder user still shows that the server is working.
             failure if failure.reason == Reason::Of(&postgres::LOGIN) => Ok(()),
             failure => Err(failure),
         },
-        // The greeting of MySQL can look like the head of a message. These begin with a small number.
+        // A MySQL greeting can resemble a message header, so also check that the body starts with a
+        // small integer, as real `R` and `v` messages do.
         (b'R' | b'v', content) if content.starts_with(&[0]) => Ok(()),
         _ => Err(strange(talk, "")),
     }

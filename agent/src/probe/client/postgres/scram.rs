@@ -8,15 +8,17 @@ use ring::{digest, hmac, pbkdf2};
 use std::num::NonZeroU32;
 use std::sync::{Mutex, PoisonError};
 
-/// The most rounds that a server may demand. PostgreSQL uses 4096.
+/// Maximum iteration count that a server may request. PostgreSQL uses 4096.
 const MOST_ROUNDS: u32 = 100_000;
-/// Without a user, which PostgreSQL knows already, and without channel binding.
+/// Start of the client-first message, without the channel binding header. The username is empty
+/// because PostgreSQL already knows it.
 const BARE_FIRST: &str = "n=,r=";
 
-/// The salted password. It takes thousands of rounds, so it is kept for the next check.
+/// `(salt, iterations, salted password)`, cached between checks because key derivation is
+/// expensive.
 type Salted = (Vec<u8>, u32, [u8; 32]);
 
-/// Proves that it knows a password.
+/// A SCRAM client for one password.
 #[derive(Default)]
 pub(super) struct Prover {
     password: String,
@@ -29,27 +31,27 @@ impl std::fmt::Debug for Prover {
     }
 }
 
-/// A login that has begun.
+/// A SCRAM exchange that is waiting for the server's challenge.
 pub(super) struct Begun<'a> {
     prover: &'a Prover,
     first: String,
     nonce: String,
 }
 
-/// The answer of a server that knows the password too.
+/// The signature that the server must send to prove that it knows the password.
 pub(super) struct Expected(Vec<u8>);
 
-/// Why a challenge gets no answer.
+/// An error responding to the server's challenge.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Unanswered {
     Malformed,
-    /// More than [`MOST_ROUNDS`].
+    /// The iteration count exceeds [`MAX_ITERATIONS`].
     Rounds(u32),
 }
 
 impl Prover {
     pub(super) fn new(password: &str) -> Self {
-        // PostgreSQL takes a password that SASLprep (RFC 4013) forbids as it is.
+        // Like PostgreSQL, fall back to the raw password if SASLprep (RFC 4013) rejects it.
         let password = stringprep::saslprep(password).unwrap_or(password.into()).into_owned();
         Self { password, salted: Mutex::default() }
     }
@@ -71,6 +73,7 @@ impl Prover {
         {
             return *key;
         }
+
         let mut key = [0; 32];
         let password = self.password.as_bytes();
         pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, rounds, &salt, password, &mut key);
@@ -80,12 +83,13 @@ impl Prover {
 }
 
 impl Begun<'_> {
-    /// The first message.
+    /// Returns the client-first message.
     pub(super) fn message(&self) -> String {
         format!("n,,{}", self.first)
     }
 
-    /// The proof for `challenge`.
+    /// Returns the client-final message for `challenge`, and the signature to expect from the
+    /// server.
     pub(super) fn answer(&self, challenge: &str) -> Result<(String, Expected), Unanswered> {
         let field = |name: &str| {
             challenge.split(',').find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
@@ -99,17 +103,20 @@ impl Begun<'_> {
         if rounds.get() > MOST_ROUNDS {
             return Err(Unanswered::Rounds(rounds.get()));
         }
+
         let salted = self.prover.salt(salt, rounds);
         let sign = |key: &[u8], text: &str| {
             hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes())
         };
         let client_key = sign(&salted, "Client Key");
         let stored_key = digest::digest(&digest::SHA256, client_key.as_ref());
+
         let last = format!("c=biws,r={nonce}");
         let all = format!("{},{challenge},{last}", self.first);
         let signature = sign(stored_key.as_ref(), &all);
         let pairs = client_key.as_ref().iter().zip(signature.as_ref());
         let proof: Vec<u8> = pairs.map(|(key, signed)| key ^ signed).collect();
+
         let server_key = sign(&salted, "Server Key");
         let expected = sign(server_key.as_ref(), &all).as_ref().to_vec();
         Ok((format!("{last},p={}", STANDARD.encode(proof)), Expected(expected)))
@@ -117,7 +124,7 @@ impl Begun<'_> {
 }
 
 impl Expected {
-    /// Whether the server knows the password too.
+    /// Returns `true` if the server-final message contains this signature.
     pub(super) fn is(&self, last: &str) -> bool {
         last.strip_prefix("v=").and_then(|v| STANDARD.decode(v.trim_end()).ok()).as_ref()
             == Some(&self.0)
@@ -128,8 +135,8 @@ impl Expected {
 mod tests {
     use super::*;
 
-    /// RFC 7677, section 3, without the user that PostgreSQL leaves out: the proof differs, the
-    /// method does not, so both sides are computed from the same published salt and nonce.
+    /// Uses the salt and nonce from RFC 7677, section 3. The proof differs from the RFC's because
+    /// PostgreSQL omits the username.
     #[test]
     fn a_challenge_is_answered_and_a_made_up_one_is_not() {
         let prover = Prover::new("pencil");

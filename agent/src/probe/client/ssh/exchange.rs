@@ -1,4 +1,5 @@
-//! The key exchanges: elliptic curves (RFC 5656, RFC 8731), and X25519 with a post-quantum key.
+//! SSH key exchange methods: elliptic curves (RFC 5656, RFC 8731), and post-quantum hybrids with
+//! X25519.
 
 use super::packet::{number, text};
 use crate::clock;
@@ -20,7 +21,8 @@ pub(super) struct Method {
     post_quantum: Option<fn() -> PostQuantumKey>,
 }
 
-/// The cheapest one first: the session protects nothing.
+/// Supported methods, cheapest first. Strength doesn't matter, because the session never carries
+/// data.
 pub(super) static METHODS: [Method; 8] = [
     Method::curve("curve25519-sha256", NamedGroup::X25519, &SHA256),
     Method::curve("curve25519-sha256@libssh.org", NamedGroup::X25519, &SHA256),
@@ -40,9 +42,9 @@ struct PostQuantumKey {
     decapsulate: Decapsulation,
 }
 
-/// An exchange that has begun.
+/// A key exchange in progress.
 pub(super) struct Exchange {
-    /// What the client sends.
+    /// The client's ephemeral public key.
     pub(super) public: Vec<u8>,
     hash: &'static Algorithm,
     curve: Box<dyn ActiveKeyExchange>,
@@ -62,7 +64,7 @@ impl Method {
         Self { name, group: NamedGroup::X25519, hash, post_quantum: Some(key) }
     }
 
-    /// `None` if this host has no randomness.
+    /// Generates ephemeral keys. Returns `None` if the random number generator is unavailable.
     pub(super) fn begin(&self) -> Option<Exchange> {
         let curve = tls::groups().into_iter().find(|it| it.name() == self.group)?.start().ok()?;
         let key = self.post_quantum.map(|generate| generate());
@@ -73,8 +75,9 @@ impl Method {
 }
 
 impl Exchange {
-    /// The hash that the server signs. `said` is what both sides sent before, and `theirs` is the
-    /// server's part of the exchange.
+    /// Completes the exchange, and returns the exchange hash that the server signs.
+    ///
+    /// `transcript` contains both version strings, both `KEXINIT` messages and the host key.
     pub(super) fn finish(self, said: [&[u8]; 5], theirs: &[u8]) -> Option<Digest> {
         let mut all = Vec::new();
         for part in said.into_iter().chain([&self.public, theirs]) {

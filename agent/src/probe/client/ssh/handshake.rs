@@ -1,5 +1,5 @@
-//! One connection: the greeting and a key exchange, in which the server proves that it has a host
-//! key (RFC 4253).
+//! The SSH version exchange and key exchange (RFC 4253), in which the server proves that it holds
+//! its host key.
 
 use super::host_key::{KeyType, fingerprint, has_signed};
 use super::offer::{KEXINIT, Offer, offer};
@@ -16,7 +16,7 @@ const VERSION: &str = "SSH-2.0-hyperverge-agent";
 const EXCHANGE_INIT: u8 = 30;
 const EXCHANGE_REPLY: u8 = 31;
 
-/// Asks for the first of `key_types` that the server has.
+/// A handshake that negotiates the first of `key_types` that the server supports.
 #[derive(Debug)]
 pub(super) struct Handshake<'a> {
     /// The accepted fingerprints. If empty, every key is accepted.
@@ -25,11 +25,11 @@ pub(super) struct Handshake<'a> {
     pub(super) shown: OnceLock<ShownKey>,
 }
 
-/// The key that a server has proved.
+/// A host key whose signature has been verified.
 #[derive(Debug)]
 pub(super) struct ShownKey {
     pub(super) fingerprint: String,
-    /// The types that both sides offered. The key has the first one.
+    /// The key types that both sides support, starting with the type of this key.
     pub(super) key_types: Vec<KeyType>,
 }
 
@@ -48,6 +48,7 @@ impl Dialogue for Handshake<'_> {
         let theirs = expect(KEXINIT, talk, &mut at, deadline).await?;
         let agreed = Offer::read(&theirs).ok_or_else(|| strange(talk, ""))?.agree(self.key_types);
         let (method, key_types) = agreed.map_err(|needs| unsupported(talk, &needs))?;
+
         let exchange = method.begin();
         let exchange =
             exchange.ok_or_else(|| Failure::unsupported(Reason::AgentFault, "no randomness"))?;
@@ -61,11 +62,13 @@ impl Dialogue for Handshake<'_> {
         let (Some(key), Some(public), Some(signature)) = parts else {
             return Err(strange(talk, ""));
         };
+
         let said = [VERSION.as_bytes(), greeting.as_bytes(), &ours, &theirs, key];
         let hash = exchange.finish(said, public);
         if !hash.is_some_and(|hash| has_signed(key, signature, hash.as_ref())) {
             return Err(strange(talk, "a key that it does not hold"));
         }
+
         let shown = || ShownKey { fingerprint: fingerprint(key), key_types };
         let found = &self.shown.get_or_init(shown).fingerprint;
         seen.details_mut().facts.add(&ssh::HOST_KEY, FactValue::Text(found.clone()));
@@ -77,18 +80,19 @@ impl Dialogue for Handshake<'_> {
     }
 }
 
-/// The server's greeting, and the position after it in everything received.
+/// Reads the server's version banner, and returns it with the offset of the data that follows.
 async fn greeting(
     talk: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
     seen: &mut Observation,
 ) -> Result<(String, usize), Failure> {
-    // Other lines may come before it.
+    // The server may send other lines before its version string.
     let greeting = line(talk, deadline, |line| line.starts_with("SSH-").then(|| line.to_owned()));
     let greeting = greeting.await?;
     let software = greeting.strip_prefix("SSH-2.0-").or(greeting.strip_prefix("SSH-1.99-"));
     let software = software.ok_or_else(|| strange(talk, &greeting))?;
     seen.details_mut().facts.add(&ssh::VERSION, FactValue::Text(software.to_owned()));
+
     let mut end = 0;
     for line in talk.heard().split_inclusive(|byte| *byte == b'\n') {
         end += line.len();

@@ -1,5 +1,4 @@
-//! The host key of an SSH server: its fingerprint, and the proof that the server has the private
-//! key.
+//! Computes SSH host key fingerprints and verifies host key signatures.
 
 use super::packet::part;
 use base64::Engine;
@@ -12,10 +11,10 @@ use ring::signature::{
     RsaPublicKeyComponents, UnparsedPublicKey, VerificationAlgorithm,
 };
 
-/// The signature algorithms of one type of key.
+/// A host key type, represented by its signature algorithms.
 pub(super) type KeyType = &'static [&'static str];
 
-/// The supported types, the best one first.
+/// Supported host key types, in order of preference.
 pub(super) const KEY_TYPES: [KeyType; 5] = [
     &["ssh-ed25519"],
     &["ecdsa-sha2-nistp256"],
@@ -24,12 +23,12 @@ pub(super) const KEY_TYPES: [KeyType; 5] = [
     &["ecdsa-sha2-nistp521"],
 ];
 
-/// The fingerprint in the form of `ssh-keygen -l`.
+/// Returns the key's fingerprint in the format used by `ssh-keygen -l`.
 pub(super) fn fingerprint(key: &[u8]) -> String {
     format!("SHA256:{}", STANDARD_NO_PAD.encode(digest(&SHA256, key)))
 }
 
-/// Whether `signature` of `text` was made with the private key of `key`.
+/// Returns `true` if `signature` is a valid signature of `message` for the public `key`.
 pub(super) fn has_signed(key: &[u8], signature: &[u8], text: &[u8]) -> bool {
     verify(key, signature, text).is_some()
 }
@@ -40,11 +39,11 @@ fn verify(mut key: &[u8], mut signature: &[u8], text: &[u8]) -> Option<()> {
     let by = |algorithm: &'static dyn VerificationAlgorithm, key: &[u8], signed: &[u8]| {
         UnparsedPublicKey::new(algorithm, key).verify(text, signed).ok()
     };
-    // An ECDSA key has its curve and its point, and an RSA key its exponent and its modulus.
+    // The key's fields are the curve and point for ECDSA, or the exponent and modulus for RSA.
     let (first, second) = (part(&mut key)?, part(&mut key));
     match (kind, way) {
         (b"ssh-rsa", b"rsa-sha2-256" | b"rsa-sha2-512") => {
-            // OpenSSH accepts keys from 1024 bits.
+            // Use the legacy algorithms, because OpenSSH accepts RSA keys as small as 1024 bits.
             let algorithm = match way {
                 b"rsa-sha2-256" => &RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
                 _ => &RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
@@ -64,7 +63,7 @@ fn verify(mut key: &[u8], mut signature: &[u8], text: &[u8]) -> Option<()> {
     }
 }
 
-/// The two numbers of an ECDSA signature, with `bytes` each.
+/// Converts an SSH ECDSA signature to fixed-width `r || s` form, with `width` bytes per integer.
 fn pair(mut signed: &[u8], bytes: usize) -> Option<Vec<u8>> {
     Some([padded(part(&mut signed)?, bytes)?, padded(part(&mut signed)?, bytes)?].concat())
 }

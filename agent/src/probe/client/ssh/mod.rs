@@ -1,7 +1,7 @@
-//! `kind: ssh`: the greeting and the host key of a server. There is no login.
+//! `kind: ssh`: checks a server's banner and host key, without logging in.
 //!
-//! A server shows one key in a connection. If that is not an expected one, the check connects again
-//! for each of its other keys.
+//! A server presents one host key per connection. If that key isn't expected, the check reconnects
+//! to try each of the server's other key types.
 
 mod exchange;
 mod handshake;
@@ -23,11 +23,11 @@ use hyperverge_protocol::probes::ssh;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-/// How long a search without success is not repeated, while the server shows the same key. OpenSSH
-/// blocks a host that connects more than once a second without a login.
+/// How long to wait before repeating a failed key search, unless the server's key changes. OpenSSH
+/// blocks hosts that connect more than once a second without logging in.
 const SEARCH_REST: Duration = Duration::from_secs(60);
 
-/// A prepared monitor of this kind.
+/// The probe for `kind: ssh` monitors.
 #[derive(Debug)]
 pub struct SshProbe {
     server: Server,
@@ -35,13 +35,13 @@ pub struct SshProbe {
     last: Mutex<LastSearch>,
 }
 
-/// What the last search for an expected key found.
+/// The result of the last search for an expected host key.
 #[derive(Debug, Default)]
 enum LastSearch {
     #[default]
     None,
     Found(KeyType),
-    /// `first` is the fingerprint that the server shows first.
+    /// No key matched. `fingerprint` identifies the key that the server presented first.
     Failed {
         first: String,
         at: Instant,
@@ -72,8 +72,10 @@ impl SshProbe {
         if let LastSearch::Found(found) = *self.last() {
             key_types.sort_by_key(|key_type| *key_type != found);
         }
+
         let (judged, unknown) = self.connect(context, &key_types, deadline, seen).await;
         let Some(first) = unknown.filter(|first| !self.rests(first)) else { return judged };
+
         for key_type in &first.key_types[1..] {
             let mut other = Observation::bare(Outcome::Ok, None, "");
             let (judged, unknown) = self.connect(context, &[key_type], deadline, &mut other).await;
@@ -82,11 +84,12 @@ impl SshProbe {
                 return judged;
             }
         }
+
         *self.last() = LastSearch::Failed { first: first.fingerprint, at: clock::monotonic() };
         judged
     }
 
-    /// Also returns the server's key if that is not an expected one.
+    /// Runs one handshake. Also returns the server's key if it was not an expected key.
     async fn connect(
         &self,
         context: &ProbeContext,

@@ -1,4 +1,4 @@
-//! The algorithms that each side offers (`SSH_MSG_KEXINIT`), and those that they agree on.
+//! SSH algorithm negotiation (`SSH_MSG_KEXINIT`).
 
 use super::exchange::{METHODS, Method};
 use super::host_key::KeyType;
@@ -8,7 +8,7 @@ use rand::RngExt;
 
 pub(super) const KEXINIT: u8 = 20;
 const COOKIE_BYTES: usize = 16;
-// Only keys are exchanged, so these lists only have to satisfy the server.
+// The check stops after key exchange, so these algorithms are only listed to satisfy the server.
 const CIPHERS: &str = "aes128-ctr,aes256-ctr,aes128-gcm@openssh.com,aes256-gcm@openssh.com,\
     chacha20-poly1305@openssh.com,aes192-ctr,aes128-cbc,aes192-cbc,aes256-cbc";
 const MACS: &str = "hmac-sha2-256,hmac-sha2-512,hmac-sha2-256-etm@openssh.com,\
@@ -16,7 +16,7 @@ const MACS: &str = "hmac-sha2-256,hmac-sha2-512,hmac-sha2-256-etm@openssh.com,\
     hmac-sha1-etm@openssh.com,umac-128@openssh.com,umac-64@openssh.com,hmac-sha1";
 const COMPRESSIONS: &str = "none,zlib@openssh.com,zlib";
 
-/// The client's offer, with these types of host keys.
+/// Encodes the client's `KEXINIT` message, offering the given host key types.
 pub(super) fn offer(key_types: &[KeyType]) -> Vec<u8> {
     let cookie: [u8; COOKIE_BYTES] = clock::rng().random();
     let methods = METHODS.each_ref().map(|method| method.name).join(",");
@@ -30,7 +30,7 @@ pub(super) fn offer(key_types: &[KeyType]) -> Vec<u8> {
     message
 }
 
-/// The server's offer, as lists with commas.
+/// The algorithms in the server's `KEXINIT` message, as comma-separated lists.
 #[derive(Debug)]
 pub(super) struct Offer<'a> {
     methods: &'a str,
@@ -45,8 +45,8 @@ impl<'a> Offer<'a> {
         Some(Self { methods: list()?, keys: list()?, ciphers: list()? })
     }
 
-    /// The key exchange, and those of `key_types` that the server has. The error says what the
-    /// server needs instead.
+    /// Selects a key exchange method, and returns it with the `key_types` that the server supports.
+    /// On failure, describes what the server requires.
     pub(super) fn agree(
         &self,
         key_types: &[KeyType],

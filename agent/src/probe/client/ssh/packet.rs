@@ -1,4 +1,4 @@
-//! The unencrypted packets of SSH (RFC 4253, section 6), and the values in them.
+//! Encodes and decodes unencrypted SSH packets (RFC 4253, section 6) and their fields.
 
 use crate::probe::client::strange;
 use crate::probe::conversation::Conversation;
@@ -7,13 +7,14 @@ use crate::probe::failure::Failure;
 use crate::probe::limits;
 
 const DISCONNECT: u8 = 1;
-/// Messages without meaning, which may come at any time: ignore, unimplemented, debug.
+/// Message types that can arrive at any time and are skipped: `IGNORE`, `UNIMPLEMENTED` and
+/// `DEBUG`.
 const ASIDES: [u8; 3] = [2, 3, 4];
-/// `SSH_MSG_DISCONNECT` by the application, without a text.
+/// An `SSH_MSG_DISCONNECT` packet with reason `BY_APPLICATION` and no description.
 pub(super) const FAREWELL: &[u8] =
     &[0, 0, 0, 20, 6, DISCONNECT, 0, 0, 0, 11, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
-/// Reads a text or a number, which has its length in front.
+/// Reads a length-prefixed `string` or `mpint`, advancing `input`.
 pub(super) fn part<'a>(from: &mut &'a [u8]) -> Option<&'a [u8]> {
     let (length, rest) = from.split_first_chunk()?;
     let (part, rest) = rest.split_at_checked(u32::from_be_bytes(*length).try_into().ok()?)?;
@@ -26,7 +27,7 @@ pub(super) fn text(message: &mut Vec<u8>, text: &[u8]) {
     message.extend(text);
 }
 
-/// Encodes a positive number without leading zeros.
+/// Appends a positive big-endian integer as an `mpint`.
 pub(super) fn number(message: &mut Vec<u8>, bytes: &[u8]) {
     let zeros = bytes.iter().take_while(|byte| **byte == 0).count();
     let mut bare = bytes[zeros..].to_vec();
@@ -36,7 +37,7 @@ pub(super) fn number(message: &mut Vec<u8>, bytes: &[u8]) {
     text(message, &bare);
 }
 
-/// An unencrypted packet: the length, padding to a multiple of 8, and the message.
+/// Frames a message as an unencrypted packet, padded to a multiple of 8 bytes.
 pub(super) fn packet(message: &[u8]) -> Vec<u8> {
     let padding = 4 + (8 - (message.len() + 9) % 8) % 8;
     let length = u32::try_from(1 + message.len() + padding).unwrap_or(0).to_be_bytes();
@@ -44,8 +45,8 @@ pub(super) fn packet(message: &[u8]) -> Vec<u8> {
     [&length[..], &[padded], message, &vec![0; padding]].concat()
 }
 
-/// The next message with a meaning, which must be of this `kind`. `at` is its position in
-/// everything received.
+/// Reads the next message at `offset` in the received data, skipping ignorable messages. Fails
+/// unless its type is `kind`.
 pub(super) async fn expect(
     kind: u8,
     talk: &mut Conversation<'_>,
@@ -63,6 +64,7 @@ pub(super) async fn expect(
             talk.hear(deadline).await?;
             continue;
         };
+
         let padding = usize::from(packet[0]);
         let message = packet.get(1..packet.len().saturating_sub(padding)).unwrap_or_default();
         let (found, message) = (message.first().copied(), message.to_vec());

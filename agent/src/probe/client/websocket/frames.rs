@@ -1,4 +1,4 @@
-//! Sends and receives the messages of an open WebSocket. tungstenite makes and reads the frames.
+//! Sends and receives messages on an open WebSocket, using tungstenite for framing.
 
 use crate::probe::client::strange;
 use crate::probe::conversation::Conversation;
@@ -11,11 +11,12 @@ use tokio_tungstenite::tungstenite::{Error, Message, WebSocket};
 
 pub(super) struct Frames {
     socket: WebSocket<Buffers>,
-    /// How much of everything received the socket has got.
+    /// Number of received bytes that have been passed to `socket`.
     at: usize,
 }
 
-/// Stands in for the connection, whose reads and writes the conversation measures.
+/// An in-memory stream for tungstenite, so that the real I/O goes through the `Conversation`, which
+/// times it.
 #[derive(Default)]
 struct Buffers {
     received: io::Cursor<Vec<u8>>,
@@ -23,7 +24,7 @@ struct Buffers {
 }
 
 impl Frames {
-    /// `at` is the position of the first frame in everything received.
+    /// Creates a stream whose first frame starts at `offset` in the received data.
     pub(super) fn new(at: usize) -> Self {
         let config = WebSocketConfig::default()
             .read_buffer_size(limits::READ_BYTES)
@@ -45,8 +46,8 @@ impl Frames {
         self.flush(talk, deadline).await;
     }
 
-    /// The next message. Pings are answered meanwhile. `None` if the server has sent as much as a
-    /// check reads.
+    /// Returns the next message, replying to pings along the way. Returns `None` once the read
+    /// limit is reached.
     pub(super) async fn next(
         &mut self,
         talk: &mut Conversation<'_>,
@@ -72,8 +73,8 @@ impl Frames {
         }
     }
 
-    /// A server that has closed the connection may have answered before. So an error is left to the
-    /// next read.
+    /// Sends buffered frames. Errors are left for the next read to report, because the server may
+    /// have replied before closing the connection.
     async fn flush(&mut self, talk: &mut Conversation<'_>, deadline: &mut Deadline<'_>) {
         drop(self.socket.flush());
         let bytes = std::mem::take(&mut self.socket.get_mut().to_send);

@@ -1,4 +1,4 @@
-//! `kind: websocket` (RFC 6455).
+//! The WebSocket client (RFC 6455), for `kind: websocket`.
 
 mod frames;
 mod opening;
@@ -20,11 +20,11 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use url::Url;
 
-/// The opening request, and the dialogue after it.
+/// The upgrade request, and the messages to send and expect after it.
 #[derive(Debug)]
 struct Websocket {
     opening: Opening,
-    /// A text, or a ping if the monitor neither sends nor expects one.
+    /// The message to send. Defaults to a ping if the monitor neither sends nor expects any text.
     question: Option<Message>,
     expected: Option<String>,
 }
@@ -37,7 +37,8 @@ impl Websocket {
         Self { opening: Opening::new(context, spec, url), question, expected }
     }
 
-    /// `first_frame` is the position after the opening in everything received.
+    /// Sends the request and waits for the expected reply. `first_frame` is the offset at which the
+    /// upgrade response ends.
     async fn ask(
         &self,
         first_frame: usize,
@@ -72,7 +73,8 @@ impl Websocket {
         }
     }
 
-    /// Judges a server that sends more than a check reads. Its frames are not masked.
+    /// Searches the raw data for the expected text once the read limit is reached. This works
+    /// because server frames aren't masked.
     fn judge_beginning(&self, talk: &Conversation<'_>, first_frame: usize) -> Result<(), Failure> {
         let heard = &talk.heard()[first_frame..];
         if self.expected.iter().all(|text| memmem::find(heard, text.as_bytes()).is_some()) {
@@ -86,7 +88,8 @@ impl Websocket {
         Err(Failure::target(Reason::Response, message))
     }
 
-    /// A wrong answer says more than the timeout or the end of the connection after it.
+    /// Reports the last unexpected message, if any, because it is more useful than the timeout or
+    /// disconnect that followed.
     fn unanswered(&self, talk: &Conversation<'_>, failure: Failure, last: Option<&str>) -> Failure {
         match last
             .filter(|_| failure.outcome == Outcome::Fail && failure.reason != Reason::Response)

@@ -17,7 +17,8 @@ use std::sync::OnceLock;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use url::{Position, Url};
 
-/// The request without its key and its end.
+/// The fixed part of the upgrade request, without `Sec-WebSocket-Key` or the terminating blank
+/// line.
 #[derive(Debug)]
 pub(super) struct Opening(String);
 
@@ -33,13 +34,14 @@ impl Opening {
             ("User-Agent", context.0.user_agent.to_str().unwrap_or_default()),
         ];
         headers.extend(fixed.iter().flat_map(HeaderValue::to_str).map(|it| ("Authorization", it)));
-        // The monitor's own header replaces one of the same name.
+        // Headers configured on the monitor override the defaults.
         for (name, value) in &spec.websocket.headers {
             match headers.iter_mut().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
                 Some(header) => header.1 = value,
                 None => headers.push((name, value)),
             }
         }
+
         let lines: String =
             headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
         Self(format!(
@@ -48,8 +50,8 @@ impl Opening {
         ))
     }
 
-    /// Returns the position of the first frame in everything received. Sets `challenges` if the
-    /// server refuses the credentials in `headers`.
+    /// Performs the upgrade, and returns the offset of the first frame in the received data. Sets
+    /// `challenges` if the server responds with HTTP 401.
     pub(super) async fn open(
         &self,
         headers: &[(HeaderName, HeaderValue)],
@@ -64,6 +66,7 @@ impl Opening {
         let lines: String = headers.iter().map(line).collect();
         let request = format!("{}{lines}Sec-WebSocket-Key: {key}\r\n\r\n", self.0);
         talk.say(request.as_bytes(), deadline).await?;
+
         loop {
             if let Some(end) = memmem::find(talk.heard(), b"\r\n\r\n") {
                 return judge(talk, &key, challenges).map(|()| end + 4);
@@ -76,7 +79,7 @@ impl Opening {
     }
 }
 
-/// Checks that the server has accepted the connection.
+/// Checks that the server accepted the upgrade.
 fn judge(talk: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> Result<(), Failure> {
     let head = String::from_utf8_lossy(talk.answer()).into_owned();
     let mut lines = head.split("\r\n");
@@ -87,6 +90,7 @@ fn judge(talk: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> R
         let named = headers.clone().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
         named.map(|(_, value)| value.trim())
     };
+
     if status == Some("401") {
         challenges.get_or_init(|| values("www-authenticate").collect::<Vec<_>>().join(", "));
     }
@@ -98,6 +102,7 @@ fn judge(talk: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> R
         }
         None => return Err(strange(talk, "")),
     }
+
     let accepted = derive_accept_key(key.as_bytes());
     let agrees = values("sec-websocket-accept").any(|value| value == accepted);
     if agrees { Ok(()) } else { Err(strange(talk, "a connection for somebody else")) }

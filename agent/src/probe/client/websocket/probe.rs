@@ -1,4 +1,4 @@
-//! Makes the check of a WebSocket, and connects again if the server asks for other credentials.
+//! Runs a WebSocket check, reconnecting if the server requires different credentials.
 
 use super::Websocket;
 use crate::probe::auth::{Credentials, Login};
@@ -17,7 +17,7 @@ use hyperverge_protocol::sigv4::Request;
 use std::sync::OnceLock;
 use url::{Position, Url};
 
-/// A prepared monitor of this kind.
+/// The probe for `kind: websocket` monitors.
 #[derive(Debug)]
 pub struct WebsocketProbe {
     server: Server,
@@ -26,17 +26,17 @@ pub struct WebsocketProbe {
     credentials: Option<Box<Credentials>>,
 }
 
-/// One connection.
+/// A single connection attempt.
 struct Attempt<'a> {
     websocket: &'a Websocket,
-    /// Credentials and trace context.
+    /// Authentication and trace context headers.
     headers: Vec<(HeaderName, HeaderValue)>,
-    /// What the server asks for, if it answers 401.
+    /// The `WWW-Authenticate` values, set if the server responds with HTTP 401.
     challenges: OnceLock<String>,
 }
 
 impl Dialogue for Attempt<'_> {
-    /// A close frame with the code 1000.
+    /// A close frame with status code 1000 (normal closure).
     const GOODBYE: &'static [u8] = &[0x88, 0x82, 0, 0, 0, 0, 3, 0xe8];
 
     async fn converse(
@@ -89,6 +89,7 @@ impl WebsocketProbe {
         if let Some(credentials) = &self.credentials {
             *login = Some(credentials.login(context, deadline).await?);
         }
+
         let request = || Request { method: "GET", url: &self.url, headers: Vec::new(), body: &[] };
         let mut answer: Option<HeaderValue> = None;
         loop {
@@ -98,6 +99,7 @@ impl WebsocketProbe {
             let attempt =
                 Attempt { websocket: &self.websocket, headers, challenges: OnceLock::new() };
             let judged = self.server.check(&attempt, context, deadline, seen).await;
+
             let Some(login) = login.as_mut().filter(|_| answer.is_none()) else { return judged };
             let Some(challenges) = attempt.challenges.get() else {
                 return judged.inspect(|()| login.accept());

@@ -1,14 +1,15 @@
-//! Runs a connection while a request uses it.
+//! Drives a connection while a request is using it.
 //!
-//! The connections of the libraries are futures that must be polled. They are polled within the
-//! check and not in tasks of their own, so they end with it.
+//! The HTTP libraries represent connections as futures that must be polled. Polling them within the
+//! check, rather than in separate tasks, ensures that they are dropped when the check ends.
 
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::task::Poll;
 
-/// Runs `work`, and polls its connection meanwhile. If the connection ends, it is removed, and the
-/// result is that of `work`.
+/// Polls `future` and `connection` together, and returns the result of `future`.
+///
+/// If the connection closes, `connection` is set to `None`.
 pub(super) async fn drive<C, T, E>(
     connection: &mut Option<C>,
     work: impl Future<Output = Result<T, E>>,

@@ -1,4 +1,4 @@
-//! Failures of a request, with the same messages for every version of HTTP.
+//! Builds request failures, so that all HTTP versions use the same messages.
 
 use super::super::meter::Endless;
 use crate::probe::failure::Failure;
@@ -6,23 +6,23 @@ use crate::probe::tls;
 use hyperverge_protocol::outcome::Reason;
 use std::io;
 
-/// How much of the answer has arrived.
+/// How much of the response has been received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Progress {
-    /// Nothing.
+    /// No part of the response has been received.
     Asked,
-    /// A part of the headers.
+    /// The headers have been partially received.
     Head,
-    /// All headers.
+    /// All headers have been received.
     Body,
 }
 
-/// Makes the failures of a request to one target.
+/// Builds the failures for a request to a particular target.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fault<'a> {
-    /// The target's name in messages.
+    /// Name used for the target in failure messages.
     pub(super) shown: &'a str,
-    /// The version of HTTP, such as `HTTP/2`.
+    /// The HTTP version, such as `HTTP/2`.
     pub(super) version: &'static str,
     pub(super) progress: Progress,
 }
@@ -32,8 +32,8 @@ impl Fault<'_> {
         Failure::target(reason, format!("{} {what}", self.shown))
     }
 
-    /// The failure for an error of the connection. `None` if the error only says that the
-    /// connection is gone.
+    /// Converts an I/O error to a failure. Returns `None` if the error only indicates a closed
+    /// connection.
     pub(super) fn io(&self, error: &io::Error) -> Option<Failure> {
         if let Some(failure) = Failure::of_this_host(error) {
             return Some(failure);
@@ -58,12 +58,12 @@ impl Fault<'_> {
         self.target(Reason::HttpMalformed, &what)
     }
 
-    /// The failure if the server answered before it had the request.
+    /// Returns the failure for a server that responded before the request was sent.
     pub(super) fn unasked(&self) -> Failure {
         self.target(Reason::HttpMalformed, "answered before it was asked")
     }
 
-    /// The failure if the server uses another version than requested.
+    /// Returns the failure for a server that doesn't use the requested HTTP version.
     pub(super) fn version(&self, what: &str) -> Failure {
         self.target(Reason::HttpVersion, what)
     }
@@ -72,7 +72,7 @@ impl Fault<'_> {
         self.target(Reason::HttpEncoding, "sent a body that cannot be decoded")
     }
 
-    /// The failure if no data arrives any more.
+    /// Returns the failure for a server that stopped sending data.
     pub(super) fn silent(&self) -> Failure {
         let reason = match self.progress {
             Progress::Asked => Reason::TimeoutProcessing,
@@ -81,8 +81,8 @@ impl Fault<'_> {
         self.target(reason, "stopped answering on the connection")
     }
 
-    /// The failure if the server ended the connection or the request. `how` is a phrase such as
-    /// "closed the connection".
+    /// Returns the failure for a server that aborted the connection or request. `action` is a
+    /// phrase such as "closed the connection".
     pub(super) fn ended(&self, how: &str) -> Failure {
         let (reason, when) = match self.progress {
             Progress::Asked => (Reason::ResetProcessing, "without answering"),

@@ -1,7 +1,7 @@
-//! HTTP/1.1 (RFC 9112), and 1.0 if the server answers with it.
+//! HTTP/1.1 (RFC 9112), with support for HTTP/1.0 responses.
 //!
-//! A target is up if its clients can read it. So headers are read as tolerantly as in browsers and
-//! curl. But an unclear end of a body is an error.
+//! A target is up if real clients can read its responses, so headers are parsed as leniently as in
+//! browsers and curl. Ambiguous body framing is still an error.
 
 use super::super::meter::{Meter, Metered};
 use super::super::stream::Stream;
@@ -49,6 +49,7 @@ impl<'a> Exchange<'a> {
         let (mut sender, connection) =
             builder().handshake(TokioIo::new(stream)).await.map_err(|error| self.judge(&error))?;
         self.connection = Some(connection);
+
         let answered = drive(&mut self.connection, sender.send_request(request.map(Full::new)));
         let answer = match deadline.within(Phase::Processing, answered).await {
             Err(_) if self.meter.answered() => return Err(deadline.struck(Phase::Transfer)),
@@ -56,6 +57,7 @@ impl<'a> Exchange<'a> {
             Ok(Err(error)) => return Err(self.judge(&error)),
             Ok(Ok(answer)) => answer,
         };
+
         self.meter.end_head();
         let (head, body) = answer.into_parts();
         self.body = Some(body);
@@ -101,7 +103,7 @@ impl<'a> Exchange<'a> {
         Fault { shown: self.shown, version: "HTTP/1.1", progress }
     }
 
-    /// The failure for an error of hyper.
+    /// Converts a hyper error to a check failure.
     fn judge(&self, error: &hyper::Error) -> Failure {
         let fault = self.fault();
         if let Some(failure) = self.meter.take_error().and_then(|error| fault.io(&error)) {
@@ -113,15 +115,17 @@ impl<'a> Exchange<'a> {
         if error.is_parse_version_h2() {
             return fault.version("answered in HTTP/2 without having agreed on it");
         }
-        // hyper reports invalid chunks with these kinds.
+
+        // hyper uses these error kinds for invalid chunked encoding.
         let malformed = source::<io::Error>(error).is_some_and(|io| {
             matches!(io.kind(), io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput)
         });
-        // The server sent data before the request, so the request was never sent.
+        // hyper cancels the request without sending it if the server sends data first.
         let unasked = error.is_canceled()
             && source::<hyper::Error>(error).is_some_and(|cause| {
                 !cause.is_incomplete_message() && source::<io::Error>(cause).is_none()
             });
+
         if unasked {
             return fault.unasked();
         }
@@ -132,27 +136,28 @@ impl<'a> Exchange<'a> {
     }
 }
 
-/// Reads headers tolerantly. That is safe, because a connection carries only one request.
+/// Returns a connection builder with lenient header parsing, which is safe because each connection
+/// carries only one request.
 fn builder() -> http1::Builder {
     let mut builder = http1::Builder::new();
     builder
         .max_buf_size(limits::HEAD_BYTES)
         .max_headers(limits::HEADERS)
-        // A client must read them as spaces (RFC 9112, section 5.2).
+        // Clients must treat obsolete line folding as spaces (RFC 9112, section 5.2).
         .allow_obsolete_multiline_headers_in_responses(true)
         .allow_spaces_after_header_name_in_responses(true)
         .ignore_invalid_headers_in_responses(true);
     builder
 }
 
-/// The first error of type `E` among the sources of `error`.
+/// Returns the first error of type `E` in the source chain of `error`.
 fn source<E: Error + 'static>(error: &hyper::Error) -> Option<&E> {
     let mut next: Option<&(dyn Error + 'static)> = error.source();
     while let Some(error) = next {
         if let Some(found) = error.downcast_ref() {
             return Some(found);
         }
-        // The source of an `io::Error` skips the error that it was made of.
+        // Use `get_ref`, because `io::Error::source` skips the wrapped error.
         let inner = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
         next = match inner {
             Some(inner) => Some(inner),

@@ -1,14 +1,15 @@
-//! HTTP/2 (RFC 9113), after negotiation in TLS or with prior knowledge.
+//! HTTP/2 (RFC 9113), negotiated with ALPN or used with prior knowledge.
 //!
-//! This uses the `h2` crate without hyper, which would start a task for each request. `h2` limits
-//! frames that are no answer (continuations, empty frames, resets, header lists). The meter limits
-//! their bytes, as in HTTP/1.1.
+//! This module uses the `h2` crate directly, because hyper would spawn a task for each request.
+//! `h2` limits continuation frames, empty frames, resets and header lists, while the meter limits
+//! the total bytes received, as for HTTP/1.1.
 //!
-//! Preface, settings and request leave in one write. If the server has closed the connection with
-//! an alert, the first write causes a reset, and after a second write the alert could not be read.
+//! The preface, settings and request are sent in a single write. If the server has closed the
+//! connection with a TLS alert, the first write triggers a reset, and a second write would make the
+//! alert unreadable.
 //!
-//! The first data from a server are its settings, which are no answer. So `processing` ends when
-//! the headers of the answer are read.
+//! A server sends its settings before the response, so the `processing` phase ends when the
+//! response headers are read, rather than at the first byte.
 
 use super::super::meter::{Meter, Metered};
 use super::super::stream::Stream;
@@ -34,7 +35,7 @@ use tokio::io::BufWriter;
 pub(in super::super) struct Exchange<'a> {
     stream: Option<Metered>,
     connection: Option<Connection<BufWriter<Metered>, Bytes>>,
-    /// The connection ends when this is dropped.
+    /// Retained because dropping the sender closes the connection.
     sender: Option<SendRequest<Bytes>>,
     body: Option<RecvStream>,
     missing: Missing,
@@ -74,6 +75,7 @@ impl<'a> Exchange<'a> {
             deadline.within(Phase::Processing, builder().handshake(BufWriter::new(stream))).await?;
         let (mut sender, connection) = begun.map_err(|error| self.judge(&error))?;
         self.connection = Some(connection);
+
         let (answer, mut sending) = sender
             .send_request(Request::from_parts(head, ()), body.is_empty())
             .map_err(|error| self.judge(&error))?;
@@ -82,6 +84,7 @@ impl<'a> Exchange<'a> {
             sending.send_data(body, true).map_err(|error| self.judge(&error))?;
         }
         self.asked = Some(clock::monotonic());
+
         let answered = drive(&mut self.connection, answer);
         let answer = match deadline.within(Phase::Processing, answered).await? {
             Ok(answer) => answer,
@@ -90,6 +93,7 @@ impl<'a> Exchange<'a> {
         self.answered = Some(self.meter.last_read().unwrap_or_else(clock::monotonic));
         self.meter.end_head();
         self.connection.as_mut().map(widen);
+
         let (head, body) = answer.into_parts();
         self.missing = Missing::announced(&method, &head);
         self.body = Some(body);
@@ -105,7 +109,8 @@ impl<'a> Exchange<'a> {
         match deadline.within(Phase::Transfer, next).await? {
             Ok(Some(chunk)) => {
                 self.missing.take(chunk.len());
-                // This only fails if the stream is over, which the next read reports.
+                // Ignore errors: this fails only if the stream has closed, which the next read
+                // reports.
                 drop(body.flow_control().release_capacity(chunk.len()));
                 Ok(Some(chunk))
             }
@@ -153,6 +158,7 @@ impl<'a> Exchange<'a> {
         if let Some(failure) = self.meter.take_error().and_then(|error| fault.io(&error)) {
             return failure;
         }
+
         match error.reason() {
             Some(Reason::HTTP_1_1_REQUIRED) if error.is_remote() => {
                 fault.version("wants HTTP/1.1 for this request")
@@ -160,9 +166,9 @@ impl<'a> Exchange<'a> {
             Some(reason) if error.is_remote() => {
                 fault.ended(&format!("ended the request ({})", reason.description()))
             }
-            // The error of `h2` for too many continuations and for very long lists of headers.
+            // `h2` uses this code for too many CONTINUATION frames and for oversized header lists.
             Some(Reason::ENHANCE_YOUR_CALM) if self.body.is_none() => fault.headers_too_large(),
-            // A stream that ends too early is also a protocol error.
+            // `h2` also reports a truncated body as a protocol error.
             Some(Reason::PROTOCOL_ERROR) if error.is_reset() && self.missing.any() => {
                 fault.ended("ended the request")
             }
@@ -172,19 +178,19 @@ impl<'a> Exchange<'a> {
     }
 }
 
-/// Keeps the windows at 64 KiB until the headers have arrived, because all data before that counts
-/// as headers.
+/// Returns a connection builder that leaves the flow control windows at 64 KiB, because all data
+/// received before the end of the headers counts towards the header limit.
 fn builder() -> Builder {
     let mut builder = Builder::new();
     builder.enable_push(false).max_header_list_size(limits::HEADER_LIST_BYTES);
     builder
 }
 
-/// Makes room for a whole body, so that its transfer never waits for the agent.
+/// Grows the flow control windows to fit a full body, so that the agent never stalls the transfer.
 fn widen(connection: &mut Connection<BufWriter<Metered>, Bytes>) {
     let window = u32::try_from(RESPONSE_BODY_BYTES).unwrap_or(u32::MAX);
     connection.set_target_window_size(window);
-    // This fails only while an earlier change is not acknowledged. Then the window grows while data
-    // is read.
+    // This fails only if an earlier settings change is unacknowledged, in which case the window
+    // still grows as data is read.
     drop(connection.set_initial_window_size(window));
 }

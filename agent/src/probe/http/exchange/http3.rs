@@ -1,7 +1,7 @@
 //! HTTP/3 (RFC 9114) over a QUIC connection.
 //!
-//! The `h3` crate keeps each frame until it is complete, without a limit. So this module counts the
-//! bytes of the connection, and gives up on answers that never end.
+//! The `h3` crate buffers incomplete frames without a limit, so this module counts the bytes
+//! received on the connection and aborts oversized responses.
 
 use super::super::target::Target;
 use super::Missing;
@@ -29,10 +29,10 @@ type Answer = RequestStream<BidiStream<Bytes>, Bytes>;
 pub(in super::super) struct Exchange<'a> {
     quic: quinn::Connection,
     connection: Option<Driver>,
-    /// The connection ends when this is dropped.
+    /// Retained because dropping the sender closes the connection.
     sender: Option<SendRequest<OpenStreams, Bytes>>,
     answer: Option<Answer>,
-    /// `h3` does not check it.
+    /// Tracked here because `h3` doesn't enforce `Content-Length`.
     missing: Missing,
     bodiless: bool,
     asked: Option<Instant>,
@@ -41,14 +41,14 @@ pub(in super::super) struct Exchange<'a> {
     target: &'a Target,
 }
 
-/// Why a request failed.
+/// The reason an HTTP/3 request failed.
 enum Broken {
     Stream(StreamError),
     Connection,
     Endless,
 }
 
-/// The connection as a future that also counts the received bytes.
+/// A future that drives the connection and limits the number of bytes received.
 struct Driver {
     connection: h3::client::Connection<h3_quinn::Connection, Bytes>,
     quic: quinn::Connection,
@@ -93,6 +93,7 @@ impl<'a> Exchange<'a> {
             Err(broken) => return Err(self.judge(&broken)),
         };
         self.asked = Some(clock::monotonic());
+
         let answered = drive(&mut self.connection, final_head(&mut answer));
         let head = match deadline.within(Phase::Processing, answered).await? {
             Ok(head) => head,
@@ -100,9 +101,10 @@ impl<'a> Exchange<'a> {
         };
         self.answered = Some(clock::monotonic());
         self.last = self.answered;
+
         self.allow(limits::BODY_PHASE_BYTES);
         self.missing = Missing::announced(&method, &head);
-        // Some servers send a body anyway. It is ignored.
+        // Some servers send a body in response to HEAD, so ignore it.
         self.bodiless = method == Method::HEAD;
         self.answer = Some(answer);
         Ok(head)
@@ -118,6 +120,7 @@ impl<'a> Exchange<'a> {
         let (connection, mut sender) =
             builder.build(below).await.map_err(|_| Broken::Connection)?;
         self.connection = Some(Driver { connection, quic: self.quic.clone(), most });
+
         let stream = drive(&mut self.connection, async {
             let request = Request::from_parts(head, ());
             let mut stream = sender.send_request(request).await.map_err(Broken::Stream)?;
@@ -140,7 +143,8 @@ impl<'a> Exchange<'a> {
             return Ok(None);
         };
         let next = drive(&mut self.connection, async {
-            // `h3` reports an empty frame like the end. At the end it reports it again.
+            // `h3` returns `None` for an empty frame as well as at the end of the stream. Read
+            // twice to tell them apart, since only the end is reported again.
             for _ in 0..2 {
                 let data = answer.recv_data().await.map_err(Broken::Stream)?;
                 if let Some(mut data) = data {
@@ -153,6 +157,7 @@ impl<'a> Exchange<'a> {
             Ok(chunk) => chunk,
             Err(broken) => return Err(self.judge(&broken)),
         };
+
         self.last = Some(clock::monotonic());
         self.missing.take(chunk.as_ref().map_or(0, Bytes::len));
         if chunk.is_none() && self.missing.any() {
@@ -198,7 +203,8 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// The reason why the connection ended says more than the error of the request.
+    /// Builds a failure from the connection's close reason, which is more informative than the
+    /// request's error.
     fn lost(&self, fault: Fault<'_>) -> Failure {
         use quinn::ConnectionError as Lost;
         match self.quic.close_reason() {
@@ -211,7 +217,7 @@ impl<'a> Exchange<'a> {
                 refusal.unwrap_or_else(|| fault.ended("closed the connection"))
             }
             Some(Lost::Reset) => fault.ended("closed the connection"),
-            // This host closed the connection because of an error.
+            // The agent closed the connection because of an error.
             _ => fault.malformed(),
         }
     }
@@ -225,7 +231,8 @@ fn ended(fault: Fault<'_>, code: Code, how: &str) -> Failure {
     }
 }
 
-/// The headers of the final answer, after interim (1xx) ones. Their bytes are limited.
+/// Reads the final response's headers, skipping interim (1xx) responses. The connection's byte
+/// limit bounds the loop.
 async fn final_head(answer: &mut Answer) -> Result<Parts, Broken> {
     loop {
         let head = answer.recv_response().await.map_err(Broken::Stream)?;

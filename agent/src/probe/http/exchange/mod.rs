@@ -1,11 +1,11 @@
-//! One request and its answer, in any version of HTTP.
+//! A single request and response, independent of the HTTP version.
 //!
-//! Each version has a file with the same steps. `send` sends the request and waits for the headers.
-//! `chunk` reads the body. `processing` and `transfer` return durations. Code for all versions is
-//! here. HTTP/1.1 is the most frequent and is stored in place. The others are in boxes to save
-//! memory.
+//! Each version has a module with the same methods: `send` sends the request and waits for the
+//! response headers, `next_chunk` reads the body, and `processing_time` and `transfer_time` return
+//! timings. Shared code lives here. HTTP/1.1 is the most common version and is stored inline, while
+//! the others are boxed to save memory.
 //!
-//! To add a version, add a file, a variant, and its lines below.
+//! To support a new version, add a module, an `Exchange` variant and its match arms.
 
 mod drive;
 mod fault;
@@ -29,7 +29,7 @@ use hyperverge_agent_core::judge::BodyReader;
 use hyperverge_protocol::limits::SAMPLE_BYTES;
 use std::time::Duration;
 
-/// A connection for at most one request.
+/// A connection that carries at most one request.
 #[expect(clippy::large_enum_variant, reason = "the large one is the common one")]
 pub(super) enum Exchange<'a> {
     Http1(http1::Exchange<'a>),
@@ -38,22 +38,22 @@ pub(super) enum Exchange<'a> {
 }
 
 impl<'a> Exchange<'a> {
-    /// Uses HTTP/1.1 over `stream`.
+    /// Creates an HTTP/1.1 exchange over `stream`.
     pub(super) fn http1(stream: Stream, target: &'a Target) -> Self {
         Self::Http1(http1::Exchange::new(stream, &target.shown))
     }
 
-    /// Uses HTTP/2 over `stream`.
+    /// Creates an HTTP/2 exchange over `stream`.
     pub(super) fn http2(stream: Stream, target: &'a Target) -> Self {
         Self::Http2(Box::new(http2::Exchange::new(stream, target)))
     }
 
-    /// Uses HTTP/3 over `connection`.
+    /// Creates an HTTP/3 exchange over `connection`.
     pub(super) fn http3(connection: quinn::Connection, target: &'a Target) -> Self {
         Self::Http3(Box::new(http3::Exchange::new(connection, target)))
     }
 
-    /// Sends `request`, which has the form for HTTP/1.1, and waits for the headers of the answer.
+    /// Sends `request`, which must be in HTTP/1.1 form, and waits for the response headers.
     pub(super) async fn send(
         &mut self,
         request: Request<Bytes>,
@@ -66,7 +66,7 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// Allows more bytes after the headers than usual.
+    /// Raises the limit on the data received after the headers by `bytes`.
     pub(super) fn allow(&mut self, bytes: u64) {
         match self {
             Self::Http1(exchange) => exchange.allow(bytes),
@@ -75,7 +75,7 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// The next chunk of the body. `None` at its end.
+    /// Returns the next chunk of the body, or `None` at the end of the body.
     pub(super) async fn chunk(
         &mut self,
         deadline: &mut Deadline<'_>,
@@ -87,7 +87,7 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// The fields after the body. Only gRPC has them, so only HTTP/2 reads them.
+    /// Reads the response trailers. Only gRPC needs trailers, so they are read only for HTTP/2.
     pub(super) async fn trailers(
         &mut self,
         deadline: &mut Deadline<'_>,
@@ -98,8 +98,8 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// Reads the body into `intake` until its end, its limit, or the end of the budget of all
-    /// checks.
+    /// Feeds the body to `decoder` until it ends, reaches the size limit or exhausts the shared
+    /// memory budget.
     pub(super) async fn read(
         &mut self,
         intake: &mut Intake<'_>,
@@ -116,7 +116,7 @@ impl<'a> Exchange<'a> {
         intake.finish().map_err(|_| self.undecodable())
     }
 
-    /// The beginning of the body of an answer that has failed already, if it arrives soon.
+    /// Waits briefly for the start of the body of a response that has already failed the check.
     pub(super) async fn sample(
         &mut self,
         headers: &HeaderMap,
@@ -125,12 +125,12 @@ impl<'a> Exchange<'a> {
     ) -> Vec<u8> {
         let mut intake = Intake::new(headers, BodyReader::sampling(), SAMPLE_BYTES);
         let read = self.read(&mut intake, share, deadline);
-        // The sample is what has arrived, even if reading failed or took too long.
+        // Use whatever has been received, even if the read fails or times out.
         drop(tokio::time::timeout(limits::SAMPLE_PATIENCE, read).await);
         intake.into_reader().into_sample()
     }
 
-    /// How long the target took until its answer began. `None` if no request was sent.
+    /// Returns the time the target took to start responding, or `None` if no request was sent.
     pub(super) fn processing(&self) -> Option<Duration> {
         match self {
             Self::Http1(exchange) => exchange.processing(),
@@ -139,7 +139,8 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// How long the transfer of the answer took if it is `over`, or has taken so far.
+    /// Returns the response's total transfer time if `is_complete`, or otherwise the time elapsed
+    /// so far.
     pub(super) fn transfer(&self, over: bool) -> Option<Duration> {
         match self {
             Self::Http1(exchange) => exchange.transfer(over),
@@ -148,7 +149,7 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// The failure for a body that breaks its `Content-Encoding`.
+    /// Returns the failure for a body that doesn't match its `Content-Encoding`.
     pub(super) fn undecodable(&self) -> Failure {
         self.fault().encoding()
     }
@@ -162,12 +163,12 @@ impl<'a> Exchange<'a> {
     }
 }
 
-/// The missing part of a body, by the length in its headers.
+/// Number of body bytes still expected according to `Content-Length`, if known.
 #[derive(Debug, Default)]
 struct Missing(Option<u64>);
 
 impl Missing {
-    /// Reads the length from the headers of an answer to `method`.
+    /// Reads the expected body length from the response to a `method` request.
     fn announced(method: &Method, head: &Parts) -> Self {
         let bodiless = method == Method::HEAD || head.status == StatusCode::NOT_MODIFIED;
         let length = head.headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok());
@@ -183,7 +184,7 @@ impl Missing {
     }
 }
 
-/// The version number in its usual form.
+/// Returns the response's HTTP version as a string, such as `1.1`.
 pub(super) fn version(head: &Parts) -> &'static str {
     match head.version {
         Version::HTTP_10 => "1.0",

@@ -6,24 +6,25 @@ use rcgen::{
 };
 use std::path::Path;
 
-/// An authority whose root a probe can be told to trust.
+/// A test CA whose root certificate can be added to a probe's trust store.
 pub(crate) struct Authority {
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
 
 impl Authority {
-    /// A fresh root.
+    /// Generates a new root CA.
     pub(crate) fn new() -> Self {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::DigitalSignature];
-        // A leaf with its issuer's own name would look self-signed.
+        // Set a distinct name, because a leaf with the same default name as its issuer would look
+        // self-signed.
         params.distinguished_name.push(DnType::CommonName, "Test Authority");
         let key = KeyPair::generate().expect("a key");
         Self { issuer: CertifiedIssuer::self_signed(params, key).expect("a root") }
     }
 
-    /// The root's certificate.
+    /// Returns the root certificate in PEM format.
     pub(crate) fn pem(&self) -> String {
         self.issuer.pem()
     }
@@ -39,7 +40,7 @@ impl Authority {
     }
 }
 
-/// The public authorities and those in `pem`.
+/// Returns the public root CAs plus the certificates in `pem`.
 pub(crate) fn trusted(pem: &[u8]) -> Roots {
     Roots::default().with_pem(pem).expect("certificates")
 }

@@ -1,11 +1,11 @@
-//! BIND as the authority for zones of every record type, from `bind9`; by UDP,
-//! TCP, TLS and HTTPS.
+//! Runs BIND (package `bind9`) as an authoritative server for every record type, over UDP, TCP, TLS
+//! and HTTPS.
 
 use super::{Authority, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
-/// The name in its certificate.
+/// The host name in BIND's TLS certificate.
 pub(crate) const BIND_NAME: &str = "ns1.example.test";
 
 const ZONE: &str = r#"$TTL 300
@@ -38,10 +38,10 @@ const REVERSE: &str = r#"$TTL 300
 1       IN PTR www.example.test.
 "#;
 
-/// `big.example.test`: more texts than fit into a datagram.
+/// Number of TXT records for `big.example.test`, which is too many to fit in a UDP response.
 pub(crate) const BIG_TEXTS: usize = 40;
 
-/// A running server.
+/// A running BIND server.
 pub(crate) struct Bind {
     pub(crate) plain: SocketAddr,
     pub(crate) tls: SocketAddr,
@@ -50,13 +50,14 @@ pub(crate) struct Bind {
 }
 
 impl Bind {
-    /// Knows `example.test` and `2.0.192.in-addr.arpa`; `broken.test` has no zone
-    /// file, and everything else is refused.
+    /// Starts a server for `example.test` and `2.0.192.in-addr.arpa`. The zone `broken.test` has no
+    /// zone file, and all other queries are refused.
     pub(crate) fn start(authority: &Authority) -> Self {
         let dir = TempDir::new().expect("a folder");
         authority.issue_into(dir.path(), &[BIND_NAME, "127.0.0.1"]);
         let [plain, tls, https] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
+
         let mut zone = ZONE.to_owned();
         for number in 0..BIG_TEXTS {
             zone += &format!("big IN TXT \"{number:03} {}\"\n", "x".repeat(200));
@@ -83,6 +84,7 @@ impl Bind {
             tls.port(),
             https.port()
         );
+
         for (file, text) in [("named.conf", &config), ("zone", &zone)] {
             std::fs::write(dir.path().join(file), text).expect(file);
         }

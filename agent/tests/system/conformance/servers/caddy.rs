@@ -1,11 +1,11 @@
-//! Caddy: HTTP/1.1, 2 and 3, and 2 without TLS.
+//! Runs Caddy with HTTP/1.1, HTTP/2 (with and without TLS) and HTTP/3.
 
 use super::daemon::Daemon;
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
-/// Caddy with the sites of a test, as in a Caddyfile. Certificates that
-/// `Authority` wrote into `dir` can be named by their files' names.
+/// Starts Caddy with the given Caddyfile `sites`, which can refer to certificates in `dir` by file
+/// name.
 pub(crate) fn caddy(dir: TempDir, sites: &str, ready: &[SocketAddr]) -> Daemon {
     let config = format!(
         "{{

@@ -1,4 +1,4 @@
-//! A server process: started, waited for, and ended with the test.
+//! Starts a server process, waits until it is ready, and kills it when the test ends.
 
 use hyperverge_ports::ReservedPort;
 use std::fs::File;
@@ -12,15 +12,15 @@ use tempfile::TempDir;
 const START_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// A process with its folder; both are gone when it is dropped.
+/// A server process and its directory. Dropping it kills the process and removes the directory.
 pub(crate) struct Daemon {
     child: Child,
     _dir: TempDir,
 }
 
 impl Daemon {
-    /// Starts `program` in `dir` and waits until something takes connections at
-    /// each of `ready`. The process must stay in the foreground.
+    /// Starts `program` in `dir` and waits until every address in `listen_addrs` accepts
+    /// connections. The process must stay in the foreground.
     pub(crate) fn start(program: &str, args: &[&str], dir: TempDir, ready: &[SocketAddr]) -> Self {
         let log = dir.path().join("output.log");
         let output = File::create(&log).expect("a log");
@@ -36,12 +36,13 @@ impl Daemon {
             .unwrap_or_else(|error| {
                 panic!("{program} cannot be started ({error}); run scripts/set-up servers")
             });
+
         let mut daemon = Self { child, _dir: dir };
         daemon.wait(program, &log, ready);
         daemon
     }
 
-    /// Stops it where it is: its sockets stay, and nothing answers.
+    /// Suspends the process with SIGSTOP, so that its sockets stay open but it stops responding.
     pub(crate) fn freeze(&self) {
         let id = i32::try_from(self.child.id()).expect("a process id");
         let id = rustix::process::Pid::from_raw(id).expect("a process id");
@@ -65,13 +66,13 @@ impl Daemon {
 
 impl Drop for Daemon {
     fn drop(&mut self) {
-        // Already gone is as good.
+        // Ignore errors, because the process may already have exited.
         drop(self.child.kill());
         drop(self.child.wait());
     }
 }
 
-/// A port of `127.0.0.1`, free for TCP and UDP, that no other test is given before this process ends.
+/// Reserves a TCP and UDP port on `127.0.0.1` until this process exits.
 pub(crate) fn reserved_port() -> u16 {
     static RESERVED: Mutex<Vec<ReservedPort>> = Mutex::new(Vec::new());
     let port = ReservedPort::reserve().expect("a free port");

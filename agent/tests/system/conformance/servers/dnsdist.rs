@@ -1,14 +1,14 @@
-//! dnsdist as a balancer in front of an authority, from `dnsdist`; by UDP, TCP,
-//! TLS and HTTPS. Its rules make it misbehave.
+//! Runs dnsdist (package `dnsdist`) as a load balancer over UDP, TCP, TLS and HTTPS, with rules
+//! that make it misbehave.
 
 use super::{Authority, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
-/// The name in its certificate.
+/// The host name in dnsdist's TLS certificate.
 pub(crate) const DNSDIST_NAME: &str = "balancer.test";
 
-/// A running server.
+/// A running dnsdist server.
 pub(crate) struct Dnsdist {
     pub(crate) plain: SocketAddr,
     pub(crate) tls: SocketAddr,
@@ -17,9 +17,12 @@ pub(crate) struct Dnsdist {
 }
 
 impl Dnsdist {
-    /// Asks `behind`, but: `drop.test` is met with silence, `nxdomain.test`,
-    /// `servfail.test`, `refused.test` and `notimp.test` with that code,
-    /// `spoof.test` with `192.0.2.66`, `cut.test` with TC over UDP.
+    /// Starts a server that forwards queries to `upstream`, with these exceptions:
+    ///
+    /// - `drop.test` gets no response.
+    /// - `nxdomain.test`, `servfail.test`, `refused.test` and `notimp.test` return that code.
+    /// - `spoof.test` returns `192.0.2.66`.
+    /// - `cut.test` returns a truncated response over UDP.
     pub(crate) fn start(authority: &Authority, behind: SocketAddr) -> Self {
         let dir = TempDir::new().expect("a folder");
         authority.issue_into(dir.path(), &[DNSDIST_NAME]);

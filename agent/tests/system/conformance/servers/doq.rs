@@ -1,13 +1,13 @@
-//! DNS over QUIC by aioquic, from PyPI: what it does is in `doq.py`.
+//! Runs the DNS over QUIC server in `doq.py`, which uses aioquic from PyPI.
 
 use super::{Authority, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
-/// The name in its certificate.
+/// The host name in the server's TLS certificate.
 pub(crate) const DOQ_NAME: &str = "quic.test";
 
-/// A running server.
+/// A running DNS over QUIC server.
 pub(crate) struct Doq {
     pub(crate) address: SocketAddr,
     _daemon: Daemon,

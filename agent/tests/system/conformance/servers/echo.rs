@@ -1,5 +1,5 @@
-//! A host that answers echo requests (IPv4) as a test says, where the kernel was
-//! told not to: `net.ipv4.icmp_echo_ignore_all=1` in a network of the test's own.
+//! A scriptable responder for IPv4 echo requests. It must run in a test network where the kernel's
+//! replies are disabled with `net.ipv4.icmp_echo_ignore_all=1`.
 
 use hyperverge_agent::clock;
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// One answer to a request: after how long, from which address, what.
+/// A scripted reply to an echo request.
 pub(crate) struct Answer {
     pub(crate) after: Duration,
     pub(crate) from: Ipv4Addr,
@@ -16,7 +16,7 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    /// What the kernel would have answered.
+    /// Builds the reply that the kernel would send for `request`.
     pub(crate) fn to(request: &[u8]) -> Self {
         let mut message = request.to_vec();
         message[0] = 0;
@@ -24,10 +24,11 @@ impl Answer {
     }
 }
 
-/// When each answer was sent.
+/// The time at which each reply was sent.
 pub(crate) type Log = Arc<Mutex<Vec<Instant>>>;
 
-/// Answers the requests to 127.0.0.1, each by its number, until the process ends.
+/// Replies to echo requests for 127.0.0.1 until the process exits. `script` receives each request's
+/// index and bytes.
 pub(crate) fn answering<F>(script: F) -> Log
 where
     F: Fn(usize, &[u8]) -> Vec<Answer> + Send + 'static,
@@ -36,6 +37,7 @@ where
     let mut requests = open();
     let log = Log::default();
     let noted = Arc::clone(&log);
+
     std::thread::spawn(move || {
         let mut number = 0;
         let mut buffer = [0; 4096];
@@ -46,6 +48,7 @@ where
             if message[0] != 8 {
                 continue;
             }
+
             let seen = clock::monotonic();
             for answer in script(number, message) {
                 while let Some(left) = answer.after.checked_sub(clock::monotonic() - seen) {

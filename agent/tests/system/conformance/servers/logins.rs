@@ -1,6 +1,8 @@
-//! Servers that want a login: postfix, dovecot, OpenSSH, PostgreSQL, MariaDB and Redis, as Debian has them.
+//! Runs Debian's builds of servers that require a login: Postfix, Dovecot, OpenSSH, PostgreSQL,
+//! MariaDB and Redis.
 //!
-//! They run as the caller. Only postfix needs root, and PostgreSQL refuses it.
+//! The servers run as the current user. Only Postfix needs root, and PostgreSQL refuses to run as
+//! root.
 
 use super::{Authority, Daemon, reserved_port};
 use crate::conformance::http_site::NAME;
@@ -20,12 +22,12 @@ fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-/// The name of the caller (`-un`) or of the caller's group (`-gn`).
+/// Returns the current user's name (`-un`) or group name (`-gn`).
 fn caller(option: &str) -> String {
     run(Command::new("id").arg(option))
 }
 
-/// A folder with a certificate, which servers without rights can enter.
+/// Creates a directory that contains a certificate and is accessible to unprivileged servers.
 fn folder(authority: &Authority) -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
     authority.issue_into(dir.path(), &[NAME]);
@@ -43,13 +45,14 @@ fn run(command: &mut Command) -> String {
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
-/// Dovecot: its ports for IMAP, for IMAP over TLS, and for others that ask who may log in.
+/// Starts Dovecot and returns its IMAP, IMAPS and SASL authentication ports.
 pub(crate) fn dovecot(authority: &Authority) -> (Daemon, [u16; 3]) {
     let (dir, ports) = (folder(authority), [reserved_port(), reserved_port(), reserved_port()]);
     let root = dir.path().display().to_string();
     let home = dir.path().join("home");
     std::fs::create_dir(&home).expect("a home");
     run(Command::new("chmod").arg("777").arg(&home));
+
     let [plain, tls, auth] = ports;
     let (user, group) = match is_root() {
         true => ("nobody".to_owned(), "nogroup".to_owned()),
@@ -67,6 +70,7 @@ pub(crate) fn dovecot(authority: &Authority) -> (Daemon, [u16; 3]) {
         service anvil {{\n chroot =\n unix_listener anvil-auth-penalty {{\n  mode = 0\n }}\n}}\n\
         service auth {{\n inet_listener sasl {{\n  port = {auth}\n }}\n}}\n"
     );
+
     std::fs::write(dir.path().join("dovecot.conf"), config).expect("a configuration");
     let args = ["-F", "-c", &format!("{root}/dovecot.conf")];
     (Daemon::start("dovecot", &args, dir, &ports.map(at)), ports)
@@ -93,7 +97,7 @@ fn versioned_dovecot_settings(root: &str, user: &str, group: &str) -> String {
     }
 }
 
-/// Postfix, which asks dovecot at the port `auth`. It ends when this is dropped.
+/// A Postfix server that authenticates users through Dovecot. It is stopped when dropped.
 pub(crate) struct Postfix {
     pub(crate) port: u16,
     config: String,
@@ -108,6 +112,7 @@ impl Postfix {
             std::fs::create_dir(dir.path().join(name)).expect("a folder");
         }
         run(Command::new("chown").arg("postfix").arg(dir.path().join("lib")));
+
         let main = format!(
             "compatibility_level = 3.6\nqueue_directory = {root}/spool\ndata_directory = {root}/lib\n\
             myhostname = {NAME}\ninet_interfaces = 127.0.0.1\ninet_protocols = ipv4\n\
@@ -124,6 +129,7 @@ impl Postfix {
         );
         std::fs::write(dir.path().join("etc/main.cf"), main).expect("a configuration");
         std::fs::write(dir.path().join("etc/master.cf"), master).expect("a configuration");
+
         let config = format!("{root}/etc");
         let args = ["-c", &config, "start-fg"];
         let daemon = Daemon::start("postfix", &args, dir, &[at(port)]);
@@ -133,12 +139,13 @@ impl Postfix {
 
 impl Drop for Postfix {
     fn drop(&mut self) {
-        // It is a family of processes, of which the daemon is only the eldest.
+        // Use `postfix stop`, because killing the parent process would leave its children running.
         drop(Command::new("/usr/sbin/postfix").args(["-c", &self.config, "stop"]).output());
     }
 }
 
-/// OpenSSH with one key exchange, and the fingerprints of its keys. `kinds` follow `ssh-keygen -t`.
+/// Starts OpenSSH with a single key exchange algorithm, and returns its port and host key
+/// fingerprints. `key_types` are arguments to `ssh-keygen -t`.
 pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>) {
     let (dir, port) = (tempfile::tempdir().expect("a folder"), reserved_port());
     let mut options = vec![
@@ -146,6 +153,7 @@ pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>)
         format!("KexAlgorithms={exchange}"),
         "PidFile=none".to_owned(),
     ];
+
     let mut fingerprints = Vec::new();
     for kind in kinds {
         let key = dir.path().join(fingerprints.len().to_string());
@@ -158,6 +166,7 @@ pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>)
         fingerprints.push(shown.split_whitespace().nth(1).expect("a fingerprint").to_owned());
         options.push(format!("HostKey={}", key.display()));
     }
+
     if is_root() {
         std::fs::create_dir_all("/run/sshd").expect("where it gives up its rights");
     }
@@ -166,7 +175,7 @@ pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>)
     (Daemon::start("/usr/sbin/sshd", &args, dir, &[at(port)]), port, fingerprints)
 }
 
-/// MariaDB with a user who may read the database `shop`.
+/// Starts MariaDB with a user that can read the `shop` database.
 pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
     let (dir, port) = (folder(authority), reserved_port());
     let root = dir.path().display().to_string();
@@ -178,11 +187,13 @@ pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
         &format!("--user={user}"),
         &format!("--datadir={root}/data"),
     ]));
+
     let first = format!(
         "CREATE DATABASE shop;\nCREATE USER {USER}@'%' IDENTIFIED BY '{PASSWORD}';\n\
         GRANT SELECT ON shop.* TO {USER}@'%';\n"
     );
     std::fs::write(dir.path().join("first.sql"), first).expect("its first statements");
+
     let options = [
         format!("--datadir={root}/data"),
         format!("--port={port}"),
@@ -202,7 +213,7 @@ pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
     (Daemon::start("mariadbd", &args, dir, &[at(port)]), port)
 }
 
-/// Redis: its ports in the clear and over TLS.
+/// Starts Redis and returns its plaintext and TLS ports.
 pub(crate) fn redis(authority: &Authority) -> (Daemon, [u16; 2]) {
     let (dir, ports) = (folder(authority), [reserved_port(), reserved_port()]);
     let [plain, tls] = ports.map(|port| port.to_string());
@@ -227,19 +238,22 @@ pub(crate) fn redis(authority: &Authority) -> (Daemon, [u16; 2]) {
     (Daemon::start("redis-server", &args, dir, &ports.map(at)), ports)
 }
 
-/// PostgreSQL with TLS, and the users [`USER`], `md5`, `plain` and `unicode`. It does not run as root.
+/// Starts PostgreSQL as a non-root user, with TLS and the roles [`USER`], `md5`, `plain` and
+/// `unicode`.
 pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
     let (dir, port) = (folder(authority), reserved_port());
     let find = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
     let programs = PathBuf::from(run(Command::new(find).arg("--find")));
     let data = dir.path().join("data");
     std::fs::write(dir.path().join("password"), PASSWORD).expect("a password");
+
     let mut ids = Vec::new();
     if is_root() {
         run(Command::new("chown").arg("-R").arg("postgres").arg(dir.path()));
         ids.extend(["--reuid=postgres", "--regid=postgres", "--clear-groups"].map(str::to_owned));
     }
     run(Command::new("chmod").arg("600").arg(dir.path().join("key.pem")));
+
     let initdb = programs.join("initdb").display().to_string();
     let as_owner = |program: &str| [&ids[..], &[program.to_owned()]].concat();
     let options = [
@@ -255,6 +269,7 @@ pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
         .args(options)
         .arg(format!("--pgdata={}", data.display()))
         .current_dir(dir.path()));
+
     let root = dir.path().display().to_string();
     let rules =
         "host all md5 all md5\nhost all plain all password\nhost all all all scram-sha-256\n";
@@ -273,6 +288,7 @@ pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
         .arg("postgres")
         .stdin(users)
         .current_dir(dir.path()));
+
     args.extend(["-D".to_owned(), data.display().to_string(), "-p".to_owned(), port.to_string()]);
     args.extend(["-k".to_owned(), root.clone()]);
     for setting in [
@@ -288,7 +304,7 @@ pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
     (Daemon::start("setpriv", &args, dir, &[at(port)]), port)
 }
 
-/// Something that takes connections, says `words` and then nothing.
+/// Starts a server that sends `greeting` on each connection and then hangs. Returns its port.
 pub(crate) fn odd(words: &'static [u8]) -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("its address").port();

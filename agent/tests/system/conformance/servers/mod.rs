@@ -1,4 +1,4 @@
-//! Real servers, each in a folder and a process of its own that the test owns.
+//! Third-party servers for tests. Each runs as a child process in its own temporary directory.
 
 mod authority;
 mod bind;

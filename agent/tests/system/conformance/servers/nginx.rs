@@ -1,11 +1,11 @@
-//! nginx: HTTP/1.1 and 2, from `nginx-light`.
+//! Runs nginx (package `nginx-light`) with HTTP/1.1 and HTTP/2.
 
 use super::daemon::Daemon;
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
-/// nginx with the `server` blocks of a test. Certificates that `Authority`
-/// wrote into `dir` can be named by their files' names.
+/// Starts nginx with the given `server` blocks, which can refer to certificates in `dir` by file
+/// name.
 pub(crate) fn nginx(dir: TempDir, servers: &str, ready: &[SocketAddr]) -> Daemon {
     let config = format!(
         "daemon off;

@@ -1,5 +1,5 @@
-//! OpenSSL's own server (`openssl s_server`), which still does what nginx and
-//! everybody else have given up, and its command line to issue such certificates.
+//! Runs `openssl s_server`, which supports legacy options that other servers have dropped, and uses
+//! the OpenSSL CLI to issue certificates for it.
 
 use super::daemon::Daemon;
 use std::net::SocketAddr;
@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 use tempfile::TempDir;
 
-/// Answers HTTP over TLS with the certificate `cert.pem` and its key `key.pem` in `dir`.
+/// Starts an HTTPS server that uses `cert.pem` and `key.pem` from `dir`.
 pub(crate) fn s_server(dir: TempDir, at: SocketAddr, more: &[&str]) -> Daemon {
     let at_text = at.to_string();
     let mut args = vec!["s_server", "-accept", &at_text, "-cert", "cert.pem", "-key", "key.pem"];
@@ -16,7 +16,7 @@ pub(crate) fn s_server(dir: TempDir, at: SocketAddr, more: &[&str]) -> Daemon {
     Daemon::start("openssl", &args, dir, &[at])
 }
 
-/// Runs `openssl` in `dir`; it must succeed.
+/// Runs `openssl` in `dir`, panicking if it fails.
 #[track_caller]
 pub(crate) fn openssl(dir: &Path, args: &str) {
     let ran = Command::new("openssl").args(args.split_whitespace()).current_dir(dir).output();

@@ -1,14 +1,13 @@
-//! Unbound as a resolver in front of an authority, from `unbound`; by UDP, TCP,
-//! TLS and HTTPS.
+//! Runs Unbound (package `unbound`) as a recursive resolver over UDP, TCP, TLS and HTTPS.
 
 use super::{Authority, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
-/// The name in its certificate.
+/// The host name in Unbound's TLS certificate.
 pub(crate) const UNBOUND_NAME: &str = "resolver.test";
 
-/// A running server.
+/// A running Unbound server.
 pub(crate) struct Unbound {
     pub(crate) plain: SocketAddr,
     pub(crate) tls: SocketAddr,
@@ -17,7 +16,8 @@ pub(crate) struct Unbound {
 }
 
 impl Unbound {
-    /// Asks `behind` about `example.test` and `broken.test`, and knows of no root.
+    /// Starts a resolver that sends queries for `example.test` and `broken.test` to `upstream`. No
+    /// root servers are configured.
     pub(crate) fn start(authority: &Authority, behind: SocketAddr) -> Self {
         let dir = TempDir::new().expect("a folder");
         authority.issue_into(dir.path(), &[UNBOUND_NAME]);

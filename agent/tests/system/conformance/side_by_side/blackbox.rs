@@ -1,26 +1,26 @@
-//! Debian's prometheus-blackbox-exporter.
+//! Runs and queries Debian's prometheus-blackbox-exporter.
 
 use crate::conformance::servers::Daemon;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
-/// Where a running exporter is asked.
+/// A client for a running blackbox exporter.
 #[derive(Clone, Copy)]
 pub(super) struct Blackbox {
     address: SocketAddr,
 }
 
-/// What it says about one probe.
+/// The exporter's result for one probe.
 #[derive(Debug)]
 pub(super) struct Said {
     pub(super) success: bool,
-    /// Its own account of how it went.
+    /// The exporter's debug output, including its metrics.
     pub(super) log: String,
 }
 
 impl Said {
-    /// A metric of its answer.
+    /// Returns the value of `metric`, panicking if it is missing.
     pub(super) fn value(&self, metric: &str) -> f64 {
         let line = self.log.lines().find_map(|line| line.strip_prefix(metric));
         let value = line.and_then(|value| value.trim().parse().ok());
@@ -29,7 +29,7 @@ impl Said {
 }
 
 impl Blackbox {
-    /// Starts it with modules that trust `ca` and give up after five seconds.
+    /// Starts the exporter with modules that trust `ca` and time out after five seconds.
     pub(super) fn start(ca: &Path) -> (Self, Daemon) {
         let dir = tempfile::tempdir().expect("a folder");
         let config = dir.path().join("blackbox.yml");
@@ -41,7 +41,7 @@ impl Blackbox {
         (Self { address }, daemon)
     }
 
-    /// Has it probe `target` by `module`.
+    /// Asks the exporter to probe `target` using `module`.
     pub(super) fn probe(self, module: &str, target: &str) -> Said {
         let mut stream = TcpStream::connect(self.address).expect("connected");
         let target: String = url::form_urlencoded::byte_serialize(target.as_bytes()).collect();

@@ -1,4 +1,4 @@
-//! Servers that take as long as they are told to, each phase for itself.
+//! Servers that add a configurable delay to each phase.
 
 use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
@@ -7,7 +7,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long each part takes, ms.
+/// The delay to add to each phase, in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Delays {
     pub(super) resolve: u32,
@@ -17,7 +17,7 @@ pub(super) struct Delays {
 }
 
 impl Delays {
-    /// A name that takes so long to look up.
+    /// Returns a host name whose lookup takes `self.resolve` milliseconds.
     pub(super) fn name(self) -> String {
         format!("d{}.test", self.resolve)
     }
@@ -28,7 +28,8 @@ pub(super) fn delay(millis: u32) {
     std::thread::sleep(Duration::from_millis(millis.into()));
 }
 
-/// TLS for the names of all delays, and the root that vouches for it.
+/// Returns a TLS configuration with a self-signed certificate for `names`, and that certificate in
+/// PEM format.
 pub(super) fn tls(names: Vec<String>) -> (Arc<ServerConfig>, String) {
     let made = rcgen::generate_simple_self_signed(names).expect("a certificate");
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()));
@@ -42,7 +43,7 @@ pub(super) fn tls(names: Vec<String>) -> (Arc<ServerConfig>, String) {
     (Arc::new(config), made.cert.pem())
 }
 
-/// Answers HTTP at a port of its own, over TLS where it is given.
+/// Starts an HTTP server, using TLS if `tls` is set, and returns its port.
 pub(super) fn web(delays: Delays, tls: Option<Arc<ServerConfig>>) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("bound").port();
@@ -50,7 +51,7 @@ pub(super) fn web(delays: Delays, tls: Option<Arc<ServerConfig>>) -> u16 {
         for stream in listener.incoming().map_while(Result::ok) {
             let tls = tls.clone();
             std::thread::spawn(move || {
-                // A prober that went away is no matter of the target's.
+                // Ignore errors, which only mean that the client disconnected.
                 let _gone = answer(stream, delays, tls);
             });
         }
@@ -78,6 +79,7 @@ fn speak(mut stream: impl Read + Write, delays: Delays) -> io::Result<()> {
             read => request.extend_from_slice(&buffer[..read]),
         }
     }
+
     delay(delays.processing);
     stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 8\r\nConnection: close\r\n\r\nhalf")?;
     stream.flush()?;
@@ -86,7 +88,8 @@ fn speak(mut stream: impl Read + Write, delays: Delays) -> io::Result<()> {
     stream.flush()
 }
 
-/// A name server at 127.0.0.1:53: `d50.test` is at 127.0.0.1, 50 ms later.
+/// Starts a name server on 127.0.0.1:53 that takes its delay from the name. For example, `d50.test`
+/// resolves to 127.0.0.1 after 50 ms.
 pub(super) fn names() {
     let socket = UdpSocket::bind(("127.0.0.1", 53)).expect("the port of name servers");
     std::thread::spawn(move || {
@@ -98,12 +101,14 @@ pub(super) fn names() {
     });
 }
 
-/// RFC 1035, 4.1: the question comes back, with an address where one was asked for.
+/// Sends a response that echoes the question and, for an A query, includes an address (RFC 1035,
+/// section 4.1).
 fn reply(socket: &UdpSocket, query: &[u8], from: SocketAddr) {
     let end = 12 + query[12..].iter().position(|byte| *byte == 0).expect("a name") + 5;
     let digits: String = query[13..].iter().map(|byte| char::from(*byte)).collect();
     let digits: String = digits.chars().skip(1).take_while(char::is_ascii_digit).collect();
     delay(digits.parse().unwrap_or(0));
+
     let address = query[end - 4..end] == [0, 1, 0, 1];
     let mut message = query[..2].to_vec();
     message.extend([0x85, 0x80, 0, 1, 0, u8::from(address), 0, 0, 0, 0]);

@@ -1,11 +1,11 @@
-//! Our verdicts beside those of Debian's prometheus-blackbox-exporter, on the
-//! same targets at the same time: good ones, and bad ones in every way that both
-//! can be asked about. How long phases take is compared against servers with known
-//! delays; strictly by the campaign `side-by-side` only, since a loaded machine
-//! would fail a test of that.
+//! Compares the agent with Debian's prometheus-blackbox-exporter by probing the same targets at the
+//! same time. The targets cover every kind of failure that both tools can detect.
 //!
-//! Everything runs in a network of its own, with name servers of its own.
-//! To add a target: a row in `verdicts.rs`, and in `world.rs` what answers it.
+//! Phase timings are compared against servers with known delays. Strict tolerances apply only in
+//! the `side-by-side` campaign, because they would be flaky on a loaded machine.
+//!
+//! The tests run in an isolated network with its own name servers. To add a target, add a case to
+//! `verdicts.rs` and a server to `world.rs`.
 
 mod blackbox;
 mod known;

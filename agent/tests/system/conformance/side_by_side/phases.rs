@@ -1,10 +1,9 @@
-//! How long each phase took, by us and by the exporter, against servers with
-//! known delays.
+//! Compares the agent's phase timings with the exporter's, using servers with known delays.
 //!
-//! Among the tests, one round shows that every phase is there and that none
-//! overlaps another; more cannot be asked of a machine that does other things too.
-//! The campaign `side-by-side` names a file in [`TABLE`]: then there are many
-//! rounds, their medians must agree within 1 ms or 5 %, and the table goes there.
+//! A normal test run does one round, and only checks that every phase is measured and that none
+//! overlap, because the machine may be busy. The `side-by-side` campaign sets [`TABLE_PATH_ENV`],
+//! which runs many rounds, requires the medians to agree within 1 ms or 5%, and writes the
+//! comparison table to that path.
 
 use super::blackbox::Blackbox;
 use super::known::{self, Delays, delay};
@@ -37,16 +36,16 @@ const DELAYS: [Delays; 4] = [
     Delays { resolve: 200, tls: 10, processing: 20, transfer: 50 },
 ];
 
-/// One phase of one target.
+/// The measurements of one phase for one target.
 struct Line {
     what: String,
-    /// What the server was told to take, ms.
+    /// The delay added by the server, in milliseconds.
     known: f64,
     ours: Vec<f64>,
     theirs: Vec<f64>,
 }
 
-/// What both are asked, and which of their numbers mean the same.
+/// A target for both tools to probe, and the phases to compare.
 struct Question {
     kind: &'static str,
     module: &'static str,
@@ -55,8 +54,8 @@ struct Question {
     phases: Vec<Phase>,
 }
 
-/// A phase, by its name, the delay that the server was told, our number and the
-/// exporter's metric.
+/// A phase's name, its injected delay, an accessor for the agent's measurement, and the equivalent
+/// exporter metric.
 struct Phase(&'static str, u32, fn(&Observation) -> Option<Duration>, &'static str);
 
 #[test]
@@ -70,6 +69,7 @@ fn every_phase_is_measured() {
         std::fs::write(dir.path().join("root.pem"), &root).expect("written");
         let (blackbox, _exporter) = Blackbox::start(&dir.path().join("root.pem"));
         let context = context(root);
+
         let mut lines = Vec::new();
         for delays in DELAYS {
             let (http, https) =
@@ -78,6 +78,7 @@ fn every_phase_is_measured() {
                 lines.extend(ask(&question, &context, blackbox, rounds).await);
             }
         }
+
         let late = Arc::new(AtomicU32::new(0));
         let host = Arc::clone(&late);
         answering(move |_, request| {
@@ -88,6 +89,7 @@ fn every_phase_is_measured() {
             late.store(millis, SeqCst);
             lines.extend(ask(&ping(millis), &context, blackbox, rounds).await);
         }
+
         if let Some(path) = table {
             std::fs::write(path, written(&lines)).expect("the table");
             let apart: Vec<String> = lines.iter().filter(|l| !l.agrees()).map(Line::row).collect();
@@ -121,6 +123,7 @@ fn web(delays: Delays, scheme: &'static str, port: u16) -> Question {
         target,
         phases: Vec::new(),
     };
+
     question.phases.push(Phase(
         "resolve",
         delays.resolve,
@@ -182,7 +185,8 @@ fn ping(millis: u32) -> Question {
     }
 }
 
-/// Asks both in turn, `rounds` times; a line for each phase.
+/// Probes with the agent and the exporter alternately, `rounds` times, and returns the samples for
+/// each phase.
 async fn ask(
     question: &Question,
     context: &ProbeContext,
@@ -199,21 +203,25 @@ async fn ask(
             theirs: Vec::new(),
         })
         .collect();
+
     let mut spec = question.monitor.clone();
     spec["name"] = json!("both");
     let spec = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON"));
     let spec = spec.expect("a good monitor");
     let check = CheckId { monitor_name: "both", region: "here", slot: 1, trace: None };
+
     for _ in 0..rounds {
         let began = clock::monotonic();
         let ours = probe::run(context, &spec, &check).await;
         let took = clock::monotonic() - began;
         assert_eq!(ours.outcome, Outcome::Ok, "{ours:?}");
         assert!(ours.phases.total() <= took, "phases overlap: {ours:?} in {took:?}");
+
         let (module, target) = (question.module, question.target.clone());
         let asked = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
         let theirs = asked.await.expect("an answer");
         assert!(theirs.success, "{}", theirs.log);
+
         for (line, Phase(_, _, phase, metric)) in lines.iter_mut().zip(&question.phases) {
             line.ours.push(phase(&ours).expect("measured").as_secs_f64() * 1e3);
             line.theirs.push(theirs.value(metric) * 1e3);
@@ -227,7 +235,7 @@ impl Line {
         (median(&self.ours), median(&self.theirs))
     }
 
-    /// Within 1 ms or 5 %.
+    /// Returns `true` if the medians differ by at most 1 ms or 5%.
     fn agrees(&self) -> bool {
         let (ours, theirs) = self.medians();
         let apart = (ours - theirs).abs();

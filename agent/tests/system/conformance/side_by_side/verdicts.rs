@@ -1,4 +1,4 @@
-//! The targets, and what both probers must say about each.
+//! Targets, with the result that both the agent and the exporter must report for each.
 
 use super::world::{
     CLOSE, CLOSED, EXPIRED, GARBAGE, HALF, HTTP, HTTPS, MAIL, RESET, Row, SELF_SIGNED, SILENT,
@@ -7,7 +7,7 @@ use super::world::{
 use hyperverge_protocol::outcome::Reason;
 use serde_json::{Value, json};
 
-/// A row about a URL.
+/// Builds a test case for an HTTP check of `url`.
 fn web(module: &'static str, url: &str, more: Value, wrong: impl Into<Option<Reason>>) -> Row {
     let mut monitor = more;
     monitor["target"] = json!(url);
@@ -16,7 +16,7 @@ fn web(module: &'static str, url: &str, more: Value, wrong: impl Into<Option<Rea
 
 #[test]
 fn http() {
-    compare("side_by_side::verdicts::http", || {
+    compare("side_by_side::verdicts::http_results_match_blackbox_exporter", || {
         let at = |port: u16, path: &str| format!("http://127.0.0.1:{port}{path}");
         let secure = |port: u16| format!("https://127.0.0.1:{port}/");
         let name = || json!({ "tls": { "server_name": "good.test" } });
@@ -83,7 +83,7 @@ fn http() {
 
 #[test]
 fn icmp() {
-    compare("side_by_side::verdicts::icmp", || {
+    compare("side_by_side::verdicts::icmp_results_match_blackbox_exporter", || {
         let ping = |module, target: &str, icmp: Value, wrong: Option<Reason>| {
             let mut icmp = icmp;
             icmp["packets"] = json!(1);
@@ -110,7 +110,7 @@ fn icmp() {
 
 #[test]
 fn tcp() {
-    compare("side_by_side::verdicts::tcp", || {
+    compare("side_by_side::verdicts::tcp_results_match_blackbox_exporter", || {
         let connect = |module, address: String, tcp: Value, wrong: Option<Reason>| {
             let monitor = json!({ "kind": "tcp", "target": address, "tcp": tcp });
             Row { module, target: address, monitor, wrong }
@@ -140,7 +140,7 @@ fn tcp() {
 
 #[test]
 fn tls() {
-    compare("side_by_side::verdicts::tls", || {
+    compare("side_by_side::verdicts::tls_results_match_blackbox_exporter", || {
         let mut rows = Vec::new();
         for (port, wrong) in [
             (HTTPS, None),
@@ -169,7 +169,7 @@ fn tls() {
 
 #[test]
 fn dns() {
-    compare("side_by_side::verdicts::dns", || {
+    compare("side_by_side::verdicts::dns_results_match_blackbox_exporter", || {
         let ask = |module, server: u16, more: Value, wrong: Option<Reason>| {
             let mut monitor = json!({ "kind": "dns", "target": "good.test" });
             for (key, value) in more.as_object().expect("an object") {

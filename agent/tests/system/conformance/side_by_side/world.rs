@@ -1,5 +1,5 @@
-//! What both probers look at: nginx and unbound from Debian, and a few sockets
-//! that no server of good manners would offer.
+//! The servers that both tools probe: Debian's nginx and Unbound, and several deliberately broken
+//! listeners.
 
 use super::blackbox::Blackbox;
 use crate::conformance::network::Network;
@@ -20,9 +20,11 @@ use std::path::Path;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// Two more hosts behind this one, of which the farther is prohibited by the
-/// nearer; and name servers at 127.0.0.1. The router keeps no error message back: Linux lets
-/// each host have six in a row by default, and both probers together ask for as many.
+/// Sets up a router that rejects some destinations, a host behind it, and a name server at
+/// 127.0.0.1.
+///
+/// The router's ICMP rate limit is disabled, because Linux allows a burst of only six errors per
+/// host by default, and the two tools together use all six.
 const NETWORK: &str = r#"
     sysctl -qw 'net.ipv4.ping_group_range=0 0'
     host router; host far
@@ -42,26 +44,30 @@ const NETWORK: &str = r#"
     rm "$resolv"
 "#;
 
-/// Good HTTP and HTTPS; then HTTPS with a certificate that is broken.
+/// Port of the healthy HTTP server. The following ports serve HTTPS with valid and invalid
+/// certificates.
 pub(super) const HTTP: u16 = 8080;
 pub(super) const HTTPS: u16 = 8443;
 pub(super) const EXPIRED: u16 = 8444;
 pub(super) const WRONG_HOST: u16 = 8445;
 pub(super) const UNKNOWN_ROOT: u16 = 8446;
 pub(super) const SELF_SIGNED: u16 = 8447;
-/// Greets as a mail server does, and answers one line.
+/// Port of a server that sends an SMTP greeting and replies to one command.
 pub(super) const MAIL: u16 = 2525;
-/// Takes connections and says nothing; begins an answer and stops; resets; closes;
-/// says what nobody understands.
+/// Port of a server that accepts connections but never responds.
 pub(super) const SILENT: u16 = 7001;
+/// Port of a server that sends part of a response and then hangs.
 pub(super) const HALF: u16 = 7002;
+/// Port of a server that resets each connection.
 pub(super) const RESET: u16 = 7003;
+/// Port of a server that closes each connection immediately.
 pub(super) const CLOSE: u16 = 7004;
+/// Port of a server that sends invalid data.
 pub(super) const GARBAGE: u16 = 7005;
-/// Nothing listens there.
+/// A port with no listener.
 pub(super) const CLOSED: u16 = 7999;
 
-/// Everything that runs, and both probers.
+/// The running servers, the exporter and the agent's probe context.
 pub(super) struct World {
     blackbox: Blackbox,
     context: ProbeContext,
@@ -70,7 +76,7 @@ pub(super) struct World {
     _unbound: Daemon,
 }
 
-/// Runs `rows` in a world of their own; `test` is the calling test's name.
+/// Runs `cases` in an isolated network. `test_name` is the calling test's path.
 pub(super) fn compare(test: &str, rows: impl FnOnce() -> Vec<Row>) {
     Network::new(&[NETWORK]).run(test, || async {
         let world = World::start();
@@ -81,14 +87,14 @@ pub(super) fn compare(test: &str, rows: impl FnOnce() -> Vec<Row>) {
     });
 }
 
-/// One target, as both are asked about it, and what both must say.
+/// A target, its configuration for each tool, and the expected result.
 pub(super) struct Row {
     pub(super) module: &'static str,
-    /// For the exporter.
+    /// The target to pass to the exporter.
     pub(super) target: String,
-    /// For us: a monitor without name and timeout.
+    /// The agent's monitor, without its name and timeout.
     pub(super) monitor: Value,
-    /// `None` where it is well; else how we call what is wrong.
+    /// The failure reason that the agent should report, or `None` if the target is healthy.
     pub(super) wrong: Option<Reason>,
 }
 
@@ -99,6 +105,7 @@ impl World {
         let ca = dir.path().join("root.pem");
         let (blackbox, exporter) = Blackbox::start(&ca);
         impolite();
+
         let settings = ProbeSettings {
             egress: EgressPolicy {
                 allow: vec!["0.0.0.0/0".parse().expect("all"), "::/0".parse().expect("all")],
@@ -115,12 +122,13 @@ impl World {
         }
     }
 
-    /// What is not as the row says, if anything.
+    /// Runs `case` with both tools, and describes any deviation from the expected result.
     async fn compare(&self, row: &Row) -> Option<String> {
         let (blackbox, module, target) = (self.blackbox, row.module, row.target.clone());
         let asking = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
         let (ours, theirs) = tokio::join!(self.check(row), asking);
         let theirs = theirs.expect("an answer");
+
         let outcome = if row.wrong.is_some() { Outcome::Fail } else { Outcome::Ok };
         let as_said = (ours.outcome, ours.reason) == (outcome, row.wrong);
         let alike = as_said && theirs.success == row.wrong.is_none();
@@ -141,7 +149,7 @@ impl World {
     }
 }
 
-/// Writes a root and pairs of certificate and key; returns the root.
+/// Writes a root CA and the test certificates and keys to `dir`. Returns the root in PEM format.
 fn certificates(dir: &Path) -> String {
     let authority = |name: &str| {
         let mut params = CertificateParams::default();
@@ -158,6 +166,7 @@ fn certificates(dir: &Path) -> String {
     let mut expired = leaf("good.test");
     expired.not_before = date_time_ymd(2020, 1, 1);
     expired.not_after = date_time_ymd(2021, 1, 1);
+
     let issue =
         |file: &str, params: CertificateParams, issuer: Option<&CertifiedIssuer<'_, KeyPair>>| {
             let key = KeyPair::generate().expect("a key");
@@ -171,12 +180,15 @@ fn certificates(dir: &Path) -> String {
             write("pem", certificate.expect("a certificate").pem());
             write("key", key.serialize_pem());
         };
+
     issue("good", leaf("good.test"), Some(&root));
     issue("expired", expired, Some(&root));
     issue("wrong", leaf("other.test"), Some(&root));
     issue("unknown", leaf("good.test"), Some(&unknown));
     issue("self", leaf("good.test"), None);
-    // With its root, which nobody knows; without, the chain would be the one thing wrong.
+
+    // Append the untrusted root, so that the failure is an unknown issuer rather than an incomplete
+    // chain.
     let chain = dir.join("unknown.pem");
     let alone = std::fs::read_to_string(&chain).expect("the leaf");
     std::fs::write(&chain, alone + &unknown.pem()).expect("written");
@@ -197,7 +209,9 @@ fn nginx(dir: TempDir) -> Daemon {
             "server {{ listen 127.0.0.1:{port} ssl; ssl_certificate {name}.pem; ssl_certificate_key {name}.key; location / {{ return 200 'well'; }} }}\n"
         )
     });
-    // One process: in a user namespace there is no other user to become.
+
+    // Run nginx as a single process, because the user namespace has no other user for workers to
+    // switch to.
     let config = format!(
         "user root root; daemon off; master_process off; pid nginx.pid; error_log stderr;
 events {{ }}
@@ -225,7 +239,7 @@ http {{
     Daemon::start("nginx", &["-p", &path, "-c", "nginx.conf", "-e", "stderr"], dir, &ready)
 }
 
-/// Knows who serves the root, as every name server does.
+/// Starts Unbound. Like any real resolver, it answers queries for the root NS records.
 fn unbound() -> Daemon {
     let dir = tempfile::tempdir().expect("a folder");
     let config = "server:
@@ -253,7 +267,7 @@ remote-control:
     Daemon::start("unbound", &["-d", "-c", "unbound.conf"], dir, &ready)
 }
 
-/// Listeners that misbehave, for as long as the process lives.
+/// Starts the misbehaving listeners, which run until the process exits.
 fn impolite() {
     let serve = |port: u16, serve: fn(std::net::TcpStream)| {
         let listener = TcpListener::bind(("127.0.0.1", port)).expect("a free port");
@@ -263,10 +277,11 @@ fn impolite() {
             }
         });
     };
-    // Until the prober goes away.
+    // Discards input until the client disconnects.
     fn wait(mut stream: std::net::TcpStream) {
         let _gone = std::io::copy(&mut stream, &mut std::io::sink());
     }
+
     serve(SILENT, wait);
     serve(HALF, |mut stream| {
         let _gone = stream.read(&mut [0; 4096]);
@@ -274,7 +289,7 @@ fn impolite() {
         wait(stream);
     });
     serve(RESET, |mut stream| {
-        // Once there is a request; with nobody lingering, closing resets.
+        // Wait for the request, and then set a zero linger time so that closing sends a reset.
         let _gone = stream.read(&mut [0; 1]);
         SockRef::from(&stream).set_linger(Some(Duration::ZERO)).expect("set");
     });
@@ -291,7 +306,8 @@ fn impolite() {
         }
         wait(stream);
     });
-    // A name server that takes questions and says nothing.
+
+    // A name server that receives queries but never responds.
     let silent = UdpSocket::bind(("127.0.0.1", SILENT)).expect("a free port");
     std::thread::spawn(move || while silent.recv(&mut [0; 512]).is_ok() {});
 }
