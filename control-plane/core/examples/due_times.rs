@@ -1,6 +1,8 @@
-//! Prints when a line of a crontab is due, in Unix seconds, for `testing/harness/servers/test_cron.py`.
+//! Prints the times at which a cron expression is due, in Unix seconds. Used by
+//! `testing/harness/servers/test_cron.py`.
 //!
-//! The arguments are the line, its time zone, and the first and the last second.
+//! The arguments are the expression, its time zone, and the start and end of the time range in Unix
+//! seconds.
 
 use hyperverge_control_core::heartbeat::Crontab;
 use hyperverge_control_core::time::Timestamp;
@@ -16,6 +18,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let crontab = Crontab::parse(line, TimeZone::get(zone)?).ok_or("the line is refused")?;
     let (mut at, until) =
         (Timestamp::from_secs(from.parse()?), Timestamp::from_secs(until.parse()?));
+
     let mut out = BufWriter::new(std::io::stdout());
     while let Some(next) = crontab.next(at).filter(|next| *next <= until) {
         writeln!(out, "{}", next.as_secs())?;

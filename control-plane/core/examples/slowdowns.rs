@@ -1,8 +1,9 @@
-//! Prints the checks at which the detector reports a slowdown, for the campaign `latency`.
+//! Prints the checks at which the detector reports a slowdown. Used by the `latency` test campaign.
 //!
-//! Standard input has a line for each check: Unix seconds and milliseconds. The arguments are
-//! `icmp` or `http`, the interval in seconds, and settings: `shipped`, or `RATIO,CHECKS`. Each
-//! setting gets a line with the numbers of these checks.
+//! Reads one check per line from standard input: the start time in Unix seconds and the response
+//! time in milliseconds. The arguments are the check kind (`icmp` or `http`), the interval in
+//! seconds, and the detector settings to try (`shipped` or `RATIO,CHECKS`). Prints one line of
+//! check indices for each setting.
 
 use hyperverge_control_core::latency::{Detector, Rule, Sample};
 use hyperverge_control_core::time::TimeDelta;
@@ -18,12 +19,14 @@ fn main() -> Result<(), Box<dyn Error>> {
         serde_json::from_value(kind.as_str().into())?,
         TimeDelta::from_secs(interval.parse()?),
     );
+
     let mut samples = Vec::new();
     for line in std::io::read_to_string(std::io::stdin())?.lines() {
         let (seconds, ms) = line.split_once(' ').ok_or("a line needs two numbers")?;
         let total = (ms.parse::<f64>()? * 1e3).round() as i64;
         samples.push(Sample { at: seconds.parse::<i64>()? * 1_000, total, phases: Vec::new() });
     }
+
     for setting in settings {
         let rule = match setting.split_once(',') {
             Some((ratio, checks)) => {

@@ -1,4 +1,4 @@
-//! Days, weeks and months in a time zone. A clock change makes them shorter or longer.
+//! Calendar days, weeks and months in a time zone. Their lengths vary with daylight saving time.
 
 use crate::notification::repeat::zone;
 use crate::time::{TimeDelta, Timestamp};
@@ -9,7 +9,7 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use std::ops::Range;
 
-/// A unit of the calendar.
+/// The length of a calendar period.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum CalendarUnit {
     Day,
@@ -18,7 +18,7 @@ pub enum CalendarUnit {
     Month,
 }
 words!(
-    /// A unit of the calendar. A week begins on Monday.
+    /// The length of a calendar period. Weeks start on Monday.
     CalendarUnit,
     "unit",
     Day = "day",
@@ -27,19 +27,20 @@ words!(
 );
 
 impl CalendarUnit {
-    /// Reads a unit, also as `daily`, `weekly` or `monthly`.
+    /// Parses a unit, also accepting `daily`, `weekly` and `monthly`.
     pub fn written(text: &str) -> Result<Self, InvalidCalendarUnit> {
         let word = text.trim().to_ascii_lowercase().replace("daily", "day");
         word.strip_suffix("ly").unwrap_or(&word).parse().map_err(|_| InvalidCalendarUnit)
     }
 }
 
-/// The calendar of a time zone. Times are ms.
+/// Calendar arithmetic in a given time zone.
 #[derive(Debug, Clone)]
 pub struct Calendar(TimeZone);
 
 impl Calendar {
-    /// Uses UTC without a known name. `check_time_zone` refuses unknown ones in requests.
+    /// Creates a calendar, falling back to UTC if the time zone is missing or unknown. API requests
+    /// with an unknown time zone are rejected earlier, by `validate_time_zone`.
     pub fn new(time_zone: Option<&str>) -> Self {
         Self(time_zone.and_then(zone).unwrap_or(TimeZone::UTC))
     }
@@ -48,19 +49,20 @@ impl Calendar {
         self.0.iana_name().unwrap_or("UTC")
     }
 
-    /// What the clock shows at a moment.
+    /// Converts a timestamp to local time.
     pub fn local(&self, at: Timestamp) -> DateTime {
         jiff::Timestamp::from_millisecond(at.as_millis())
             .map_or(date::utc(at.as_millis()), |at| self.0.to_datetime(at))
     }
 
-    /// The first moment at which the clock shows this. A skipped time moves forward with the clock.
+    /// Converts a local time to a timestamp. Ambiguous times resolve to the first occurrence, and
+    /// times skipped by a clock change move forward by the length of the gap.
     pub fn moment(&self, local: DateTime) -> Timestamp {
         let at = self.0.to_timestamp(local);
         Timestamp::from_millis(at.map_or(date::millis(local), jiff::Timestamp::as_millisecond))
     }
 
-    /// The day, week or month of a moment.
+    /// Returns the day, week or month that contains `at`.
     pub fn period(&self, unit: CalendarUnit, at: Timestamp) -> Range<Timestamp> {
         let day = self.local(at).date();
         let (first, length) = match unit {
@@ -73,12 +75,12 @@ impl Calendar {
         self.midnight(first)..self.midnight(first.saturating_add(length))
     }
 
-    /// The last day, week or month that is over.
+    /// Returns the most recent complete day, week or month.
     pub fn previous(&self, unit: CalendarUnit, now: Timestamp) -> Range<Timestamp> {
         self.period(unit, self.period(unit, now).start - TimeDelta::MILLISECOND)
     }
 
-    /// Divides `range` at each midnight.
+    /// Splits `range` at each local midnight.
     pub fn days(&self, range: &Range<Timestamp>) -> Vec<Range<Timestamp>> {
         let days = self.local(range.start).date().series(1.day());
         let days = days.map(|day| self.midnight(day)..self.midnight(day.saturating_add(1.day())));
@@ -86,7 +88,8 @@ impl Calendar {
         days.map(|day| crate::uptime::overlap(&day, range)).collect()
     }
 
-    /// `March 2026`, `2 Mar 2026 to 8 Mar 2026`, or the same with times.
+    /// Formats `range` as, for example, `March 2026` or `2 Mar 2026 to 8 Mar 2026`. Includes times
+    /// of day unless the range consists of whole days.
     pub fn describe(&self, range: &Range<Timestamp>) -> String {
         let text = |at: Timestamp, format: &str| self.local(at).strftime(format).to_string();
         let is_midnight = |at: Timestamp| self.period(CalendarUnit::Day, at).start == at;

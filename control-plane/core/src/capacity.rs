@@ -1,41 +1,41 @@
-//! Estimates when the disk is full, and how much space a retention needs.
+//! Estimates how much disk space a retention period needs, and when the disk will fill up.
 
-/// Pages of a database are never quite full, and rows have keys.
+/// Multiplier that accounts for row keys and partially filled database pages.
 const OVERHEAD: f64 = 1.25;
-/// How far the forecast looks ahead, days.
+/// How far ahead the forecast looks.
 const HORIZON: i64 = 10 * 365;
-/// How many days before the disk is full people are notified.
+/// Users are notified this many days before the disk is expected to fill up.
 pub const NOTIFIED_DAYS: i64 = 14;
 
 /// The measured size of stored results.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Measured {
-    /// The size of packed results.
+    /// Daily growth of compacted results.
     pub result_bytes_a_day: f64,
-    /// The size of the summaries of packed results.
+    /// Daily growth of the summaries of compacted results.
     pub summary_bytes_a_day: f64,
-    /// For how many days results are stored.
+    /// Number of days of results currently stored.
     pub stored_days: i64,
-    /// How much the database can still grow. `None` if its disk is elsewhere.
+    /// Space available to the database, or `None` if its disk is on another host.
     pub free_bytes: Option<i64>,
 }
 
-/// The effect of a retention.
+/// Projected disk usage for a retention period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Forecast {
     /// The size of all results once the oldest reach the end of the retention.
     pub bytes: i64,
-    /// `None`: never, or not known.
+    /// Days until the disk fills up, or `None` if it never will or the free space is unknown.
     pub days_until_full: Option<i64>,
 }
 
 impl Measured {
-    /// The present growth, bytes a day.
+    /// Returns the current daily growth, including storage overhead.
     pub fn bytes_a_day(&self) -> i64 {
         ((self.result_bytes_a_day + self.summary_bytes_a_day) * OVERHEAD) as i64
     }
 
-    /// The effect of keeping results and summaries for this many days.
+    /// Forecasts disk usage if results are kept for `results_days` and summaries for `uptime_days`.
     pub fn forecast(&self, results_days: i64, uptime_days: i64) -> Forecast {
         let after = |days: i64| {
             let results = self.result_bytes_a_day * days.min(results_days) as f64;

@@ -1,39 +1,42 @@
-//! The control plane's decisions, in the steps of ARCHITECTURE.md.
+//! The control plane's decision logic.
 //!
-//! This crate has no I/O, no clock and no randomness: time and random numbers are parameters. Times
-//! are ms of the database's clock.
+//! This crate performs no I/O and has no clock or source of randomness. Callers pass in random
+//! numbers and the current time, which comes from the database's clock.
 //!
-//! | step | modules |
+//! The main modules follow the pipeline steps in ARCHITECTURE.md. Start with [`evaluation`], which
+//! takes a monitor through steps 5 and 6.
+//!
+//! | Step | Modules |
 //! |---|---|
 //! | 2 assignment | [`assignment`], [`liveness`], [`shared_key`] |
 //! | 4 result | [`results`] |
 //! | 5 correlation | [`correlation`], [`failure_rate`], [`vantage`], [`agreement`], [`heartbeat`] |
-//! | 6 incident | [`incident`], [`recovery`], [`subject`], [`severity`]; [`evaluation`] takes a monitor through steps 5 and 6 |
+//! | 6 incident | [`incident`], [`recovery`], [`subject`], [`severity`] |
 //! | 7 notification | [`paging`], [`notification`] |
 //!
-//! | other modules | have |
+//! | Other modules | Purpose |
 //! |---|---|
-//! | [`explain`] | why people were notified, or why not |
-//! | [`history`], [`backtest`] | decisions from stored results, also with another policy |
-//! | [`record`] | verdicts and outages over time, as the checks saw them |
-//! | [`post_mortem`], [`status_page`] | post-mortems, and status pages for customers |
-//! | [`series`], [`uptime`], [`capacity`] | stored results, time by verdict, disk space |
-//! | [`objective`], [`report`] | error budgets and their alerts, and the figures of reports |
-//! | [`selection`], [`calendar`] | the monitors and the periods of both |
-//! | [`probe_metrics`], [`watchdog`] | metrics of checks, and whether the steps above work |
-//! | [`secrets`], [`audit`], [`client_address`] | secrets, the audit log, clients behind proxies |
-//! | [`people`] | roles, callers, second factors, and whom a sign-in provider admits |
-//! | [`rate_limit`] | how much of the API one client may use |
-//! | [`latency`], [`differences`] | usual durations, and what differs between regions |
-//! | [`trace`] | routes to a target, and when they are traced |
-//! | [`trial`] | the result of a monitor that is not saved yet |
-//! | [`generated`] | a made-up past, for the demo and for benchmarks |
-//! | [`sqlite_file`] | the unused bytes of a SQLite file |
-//! | [`time`], [`ids`] | typed timestamps, durations and IDs |
-//! | [`time_text`] | times and durations for people |
+//! | [`explain`] | Explains why a notification was or wasn't sent |
+//! | [`history`], [`backtest`] | Replays stored results, optionally with a different policy |
+//! | [`record`] | Verdict and outage history, computed from checks |
+//! | [`post_mortem`], [`status_page`] | Post-mortems and customer-facing status pages |
+//! | [`series`], [`uptime`], [`capacity`] | Result storage, uptime and disk space |
+//! | [`objective`], [`report`] | SLO error budgets and alerts, and report statistics |
+//! | [`selection`], [`calendar`] | Monitor selection and periods for SLOs and reports |
+//! | [`probe_metrics`], [`watchdog`] | Check metrics and pipeline health |
+//! | [`secrets`], [`audit`], [`client_address`] | Secrets, audit log, and client IPs behind proxies |
+//! | [`people`] | Roles, callers, 2FA and SSO admission rules |
+//! | [`rate_limit`] | Per-client API rate limits |
+//! | [`latency`], [`differences`] | Response time baselines and regional differences |
+//! | [`trace`] | Traceroutes and their scheduling |
+//! | [`trial`] | Test runs of unsaved monitors |
+//! | [`generated`] | Synthetic history for the demo and benchmarks |
+//! | [`sqlite_file`] | Finds unused bytes in a SQLite file |
+//! | [`time`], [`ids`] | Typed timestamps, durations and IDs |
+//! | [`time_text`] | Human-readable times and durations |
 //!
-//! Each planner takes an input that can be written as JSON, and returns a plan with its reasons. So
-//! a report of a wrong decision can become a test.
+//! Each planner takes a JSON-serialisable input and returns a plan with its reasons, so that a bug
+//! report about a wrong decision can be turned into a test.
 
 pub mod agreement;
 pub mod assignment;

@@ -1,13 +1,13 @@
 //! Decides which agents and regions are offline.
 //!
-//! An agent is marked lost after [`Settings::missed`] missed heartbeats. Without a live gateway
-//! ([`listening_since`]), no agent is marked lost. The same holds for [`Settings::grace_ms`] after
-//! a start, a pause or an outage of the database.
+//! An agent is marked as lost after [`Settings::missed_heartbeats`] missed heartbeats. No agent is
+//! marked as lost while no gateway is running (see [`listening_since`]), or for
+//! [`Settings::grace_ms`] after startup, a pause or a database outage.
 //!
-//! A region is offline when every agent it counts on is lost or quarantined, and none was online
-//! for [`Settings::silence_ms`]. It then has one incident about itself, not about any target. In
-//! that time, an agent finds another replica of the control plane. So a region stays online when one
-//! replica stops.
+//! A region is offline once all of its agents are lost or quarantined, and none has been online for
+//! [`Settings::region_offline_ms`]. It then gets a single incident of its own, rather than one per
+//! target. The delay gives agents time to fail over, so that a region stays online when one control
+//! plane replica stops.
 
 use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
@@ -15,26 +15,29 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// A gateway that has not reported for longer than this is not live, ms.
+/// A gateway that hasn't checked in for longer than this is considered to be down.
 pub const PAUSE_MS: TimeDelta = TimeDelta::from_secs(15);
 
-/// An ephemeral agent is revoked after this time offline, when its assignments have expired, ms.
+/// An ephemeral agent is revoked after being offline for this long, by which time its assignments
+/// have expired.
 pub const EPHEMERAL_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// One run of a gateway. It received heartbeats from `since` to `heard_at` without a pause.
+/// A period, from `since` to `heard_at`, during which a gateway was continuously receiving
+/// heartbeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Listener {
     pub since: Timestamp,
     pub heard_at: Timestamp,
 }
 
-/// Since when there was always a live gateway until `now`. `now` if there is none. The runs of two
-/// gateways must overlap to count as one.
+/// Returns the time since which at least one gateway has been running continuously, or `now` if
+/// none is running. Runs only count as continuous if they overlap.
 pub fn listening_since(listeners: &[Listener], now: Timestamp) -> Timestamp {
-    // A time in the future comes from before the clock was set back.
+    // Ignore runs in the future, which mean that the clock has moved backwards.
     let past = || listeners.iter().filter(|one| one.heard_at <= now.saturating_add(PAUSE_MS));
     let present = past().filter(|one| now.saturating_since(one.heard_at) <= PAUSE_MS);
     let Some(mut since) = present.map(|one| one.since).min() else { return now };
+
     while let Some(earlier) =
         past().filter(|one| one.since < since && since <= one.heard_at).map(|one| one.since).min()
     {
@@ -43,11 +46,13 @@ pub fn listening_since(listeners: &[Listener], now: Timestamp) -> Timestamp {
     since.min(now)
 }
 
-/// The times between the first of these runs and `now` in which none was live, in order.
+/// Returns the periods between the first run and `now` during which no gateway was running, oldest
+/// first.
 pub fn absences(runs: &[Listener], now: Timestamp) -> Vec<Range<Timestamp>> {
     let mut runs: Vec<&Listener> = runs.iter().filter(|run| run.since <= now).collect();
     runs.sort_by_key(|run| run.since);
     let Some(mut heard_at) = runs.first().map(|run| run.heard_at) else { return Vec::new() };
+
     let mut absences = Vec::new();
     for run in runs {
         absences.extend((heard_at < run.since).then_some(heard_at..run.since));
@@ -57,58 +62,61 @@ pub fn absences(runs: &[Listener], now: Timestamp) -> Vec<Range<Timestamp>> {
     absences
 }
 
-/// The agents of an organisation, and the open incidents about them.
+/// An organisation's agents and the open incidents about them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
-    /// Every agent that was not revoked.
+    /// All agents that haven't been revoked.
     pub agents: Vec<Agent>,
-    /// Regions with an open incident because they are offline.
+    /// Regions that have an open incident for being offline.
     pub silent: BTreeSet<RegionId>,
-    /// Those of them whose incident already has the scope `global`.
+    /// The offline regions whose incident has already been escalated to `global` scope.
     #[serde(default)]
     pub long_silent: BTreeSet<RegionId>,
-    /// Agents with an open incident because they are offline.
+    /// Agents that have an open incident for being offline.
     #[serde(default)]
     pub offline: BTreeSet<String>,
-    /// See [`listening_since`].
+    /// The time since which a gateway has been running continuously (see [`listening_since`]).
     pub listening_since: Timestamp,
 }
 
-/// The heartbeats of an agent.
+/// An agent's heartbeat state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agent {
     pub id: String,
     pub region_id: RegionId,
-    /// `None`: it never connected, so it is neither marked lost nor counted on.
+    /// Time of the last heartbeat. Agents that have never connected have `None`, and are ignored.
     pub last_heartbeat_at: Option<Timestamp>,
     pub lost_at: Option<Timestamp>,
-    /// Quarantined. Its heartbeats do not count, so it is neither lost nor found. For its region it
-    /// counts as lost.
+    /// Whether the agent is quarantined. Its heartbeats are then ignored, so it is never marked as
+    /// lost or reconnected, but its region treats it as lost.
     #[serde(default)]
     pub barred: bool,
-    /// Nobody is notified of its absence while its region has another agent.
+    /// A draining agent can go offline without a notification, as long as its region has another
+    /// agent.
     #[serde(default)]
     pub is_draining: bool,
-    /// The same, and it is revoked after [`EPHEMERAL_MS`].
+    /// An ephemeral agent can go offline without a notification if its region has another agent,
+    /// and is then revoked after [`EPHEMERAL_AGENT_TTL_MS`].
     #[serde(default)]
     pub is_ephemeral: bool,
 }
 
 impl Input {
-    /// Whether the region has an agent that ever connected.
+    /// Returns `true` if the region has an agent that has connected at least once.
     pub fn counts_on(&self, region_id: RegionId) -> bool {
         let mut agents = self.agents.iter().filter(|agent| agent.region_id == region_id);
         agents.any(|agent| agent.last_heartbeat_at.is_some())
     }
 
-    /// The part that concerns a region, with at most `limit` agents, and how many are left out. The
-    /// agents with the newest heartbeats come first.
+    /// Returns the input restricted to one region, and the number of agents omitted. Keeps up to
+    /// `limit` agents, most recent heartbeat first.
     pub fn about(&self, region_id: RegionId, limit: usize) -> (Self, usize) {
         let mut agents: Vec<Agent> =
             self.agents.iter().filter(|agent| agent.region_id == region_id).cloned().collect();
         agents.sort_by_key(|agent| std::cmp::Reverse(agent.last_heartbeat_at));
         let left_out = agents.len().saturating_sub(limit);
         agents.truncate(limit);
+
         let here = |regions: &BTreeSet<RegionId>| {
             regions.iter().filter(|region| **region == region_id).copied().collect()
         };
@@ -123,15 +131,15 @@ impl Input {
     }
 }
 
-/// When agents and regions count as offline.
+/// The timeouts after which agents and regions are considered offline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
     pub heartbeat_ms: TimeDelta,
     pub missed: i64,
     pub grace_ms: TimeDelta,
-    /// How long a region is offline before it has an incident.
+    /// How long a region must be offline before an incident opens.
     pub silence_ms: TimeDelta,
-    /// How long an agent or a region is offline before its incident has the scope `global`.
+    /// How long an agent or region must be offline before it gets a `global` incident.
     #[serde(default = "offline_ms")]
     pub offline_ms: TimeDelta,
 }
@@ -153,21 +161,22 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Whether there was a live gateway for long enough to judge missed heartbeats.
+    /// Returns `true` if a gateway has been running long enough for missed heartbeats to be
+    /// meaningful.
     pub fn may_judge(&self, listening_since: Timestamp, now: Timestamp) -> bool {
         now - listening_since >= self.grace_ms
     }
 
-    /// How long after its last heartbeat an agent is marked lost, ms.
+    /// Returns how long after its last heartbeat an agent is marked as lost.
     pub fn patience_ms(&self) -> TimeDelta {
         self.heartbeat_ms * self.missed
     }
 }
 
-/// The changes to write.
+/// The changes in agent and region liveness to store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    /// Agents to mark lost, with the time since their last heartbeat, ms.
+    /// Agents to mark as lost, each with the time since its last heartbeat.
     pub lost: Vec<(String, TimeDelta)>,
     /// Lost agents that are online again.
     pub found: Vec<String>,
@@ -175,20 +184,20 @@ pub struct Plan {
     pub silent: Vec<SilentRegion>,
     /// Offline regions that are online again, or have no agent left.
     pub heard: Vec<RegionId>,
-    /// Regions that have been offline for [`Settings::offline_ms`].
+    /// Regions that have been offline for [`Settings::escalate_after_ms`].
     #[serde(default)]
     pub stay_silent: Vec<RegionId>,
-    /// Agents that have been offline for as long while others of their region are online, with the
-    /// time of their last heartbeat.
+    /// Agents that have been offline for `escalate_after_ms` while others in their region are
+    /// online, each with the time of its last heartbeat.
     #[serde(default)]
     pub stay_offline: Vec<(String, Timestamp)>,
-    /// Quarantined agents without an incident.
+    /// Quarantined agents that don't have an incident yet.
     #[serde(default)]
     pub quarantined: Vec<String>,
     /// Ephemeral agents to revoke.
     #[serde(default)]
     pub expired: Vec<String>,
-    /// Agents that are online again, or not enrolled any more.
+    /// Agents whose incident should resolve, because they are back online or no longer enrolled.
     #[serde(default)]
     pub back_online: Vec<String>,
 }
@@ -204,21 +213,23 @@ impl Plan {
 pub struct SilentRegion {
     pub region_id: RegionId,
     pub agents: u32,
-    /// The newest heartbeat of its agents.
+    /// Time of the latest heartbeat from any of the region's agents.
     pub last_heard_at: Timestamp,
 }
 
-/// Plans the changes at `now`. Once they are applied, planning again returns an empty plan.
+/// Plans the liveness changes at `now`. Planning again after applying them returns an empty plan.
 pub fn plan(input: &Input, settings: Settings, now: Timestamp) -> Plan {
     let mut plan = Plan::default();
     let judging = settings.may_judge(input.listening_since, now);
     let mut regions: BTreeMap<RegionId, Vec<(Timestamp, bool)>> = BTreeMap::new();
+
     for agent in &input.agents {
         let Some(heard) = agent.last_heartbeat_at else { continue };
         if agent.barred {
             regions.entry(agent.region_id).or_default().push((heard, true));
             continue;
         }
+
         let late = now - heard > settings.patience_ms();
         let lost = match agent.lost_at {
             None => judging && late,
@@ -231,12 +242,14 @@ pub fn plan(input: &Input, settings: Settings, now: Timestamp) -> Plan {
         }
         regions.entry(agent.region_id).or_default().push((heard, lost));
     }
+
     for (region_id, agents) in &regions {
         let quiet = |heard: &Timestamp| now - *heard > settings.silence_ms;
-        let lost = agents.iter().all(|(_, lost)| *lost);
+        let all_lost = agents.iter().all(|(_, lost)| *lost);
         let is_old = agents.iter().all(|(heard, _)| now - *heard >= settings.offline_ms);
-        match (input.silent.contains(region_id), lost) {
-            // Agents that were lost before a pause of the control plane may be back by now.
+        match (input.silent.contains(region_id), all_lost) {
+            // Wait for the grace period, because agents that were lost before a control plane pause
+            // may be back by now.
             (false, true) if judging && agents.iter().all(|(heard, _)| quiet(heard)) => {
                 plan.silent.push(SilentRegion {
                     region_id: *region_id,
@@ -252,13 +265,14 @@ pub fn plan(input: &Input, settings: Settings, now: Timestamp) -> Plan {
             _ => {}
         }
     }
+
     offline(input, &regions, settings, now, &mut plan);
-    // These regions have no agent left.
+    // Also resolve the incidents of regions that have no agents left.
     plan.heard.extend(input.silent.iter().filter(|region| !regions.contains_key(region)));
     plan
 }
 
-/// Agents that are offline while others of their region are online.
+/// Plans the changes for individual agents that are offline while their region is still online.
 fn offline(
     input: &Input,
     regions: &BTreeMap<RegionId, Vec<(Timestamp, bool)>>,
@@ -273,12 +287,16 @@ fn offline(
             plan.quarantined.extend((!gone.remove(&agent.id)).then(|| agent.id.clone()));
             continue;
         }
+
         let Some(heard) = agent.last_heartbeat_at else { continue };
         let is_long = now - heard >= settings.offline_ms;
-        let goes_on = regions.get(&agent.region_id).is_some_and(|it| it.iter().any(|it| !it.1));
+        let goes_on = regions
+            .get(&agent.region_id)
+            .is_some_and(|agents| agents.iter().any(|(_, lost)| !*lost));
         if now - heard > settings.patience_ms() {
             gone.remove(&agent.id);
         }
+
         if judging && agent.is_ephemeral && goes_on && now - heard >= EPHEMERAL_MS {
             plan.expired.push(agent.id.clone());
         }
@@ -287,11 +305,12 @@ fn offline(
             plan.stay_offline.push((agent.id.clone(), heard));
         }
     }
+
     plan.back_online = gone.into_iter().cloned().collect();
 }
 
-/// Whether an agent that was lost at `lost_at` had a heartbeat after that. A `lost_at` far in the
-/// future comes from before the clock was set back.
+/// Returns `true` if an agent has sent a heartbeat since it was lost. A `lost_at` far in the future
+/// means that the clock has moved backwards.
 fn heard_since(lost_at: Timestamp, heard: Timestamp, settings: Settings, now: Timestamp) -> bool {
     let set_back = lost_at - now > settings.patience_ms();
     heard > lost_at || (set_back && heard <= now)
@@ -344,6 +363,7 @@ mod tests {
         let agents = vec![agent("a", ts(0), None)];
         assert!(at(agents.clone(), false, ts(1_000_000), ts(1_059_999)).is_empty());
         assert_eq!(at(agents, false, ts(1_000_000), ts(1_060_000)).lost.len(), 1);
+
         // An agent that was lost before the pause stays lost until its next heartbeat.
         let lost = vec![agent("a", ts(0), Some(ts(5)))];
         assert!(at(lost.clone(), true, ts(1_000_000), ts(1_000_001)).is_empty());
@@ -373,12 +393,14 @@ mod tests {
             ts(now),
             "the only one is offline"
         );
-        // Each run begins before the previous one ends.
+
+        // Each run starts before the previous run ends.
         let relay = [(900_000, now), (700_000, 900_000), (100_000, 700_001)];
         assert_eq!(since(&relay, ts(now)), ts(100_000));
         assert_eq!(since(&[(900_000, now), (100_000, 899_999)], ts(now)), ts(900_000), "a gap");
         assert_eq!(since(&[(900_000, now), (100_000, now - 1)], ts(now)), ts(100_000));
-        // The clock was set back by an hour, so nothing from before counts.
+
+        // After the clock moves back by an hour, earlier runs are ignored.
         let back = now - 3_600_000;
         assert_eq!(since(&[(500_000, now)], ts(back)), ts(back));
         assert_eq!(since(&[(500_000, now), (back, back)], ts(back)), ts(back));
@@ -386,9 +408,10 @@ mod tests {
 
     #[test]
     fn a_clock_set_back_brings_no_agent_online() {
-        // The agent is lost at 200 s. Then the clock is set back by 10 s, or by an hour.
+        // The agent is lost at 200 s, and the clock then moves back by either 10 s or an hour.
         let lost = agent("a", ts(165_000), Some(ts(200_000)));
         assert!(at(vec![lost], true, ts(0), ts(190_000)).is_empty());
+
         let hour = 3_600_000;
         let dated = |heard| agent("a", heard, Some(ts(hour + 200_000)));
         assert!(at(vec![dated(ts(hour + 120_000))], true, ts(0), ts(201_000)).is_empty());
@@ -420,6 +443,7 @@ mod tests {
             only_quarantine,
             "it stays offline"
         );
+
         let beside = vec![barred("a"), agent("b", ts(160_000), None)];
         assert_eq!(
             at(beside.clone(), false, ts(0), ts(160_001)),
@@ -467,7 +491,8 @@ mod tests {
                 listening_since: ts(since),
                 ..Input::default()
             };
-            let first = plan(&input, settings, ts(now));
+
+            let first = plan(&input, settings, ts( now));
             input.long_silent.extend(&first.stay_silent);
             input.offline.extend(first.stay_offline.iter().map(|(agent, _)| agent.clone()));
             input.offline.extend(first.quarantined.iter().cloned());
@@ -480,7 +505,8 @@ mod tests {
             }
             for region in &first.silent { input.silent.insert(region.region_id); }
             for region in &first.heard { input.silent.remove(region); }
-            prop_assert!(plan(&input, settings, ts(now)).is_empty());
+
+            prop_assert!(plan(&input, settings, ts( now)).is_empty());
             if now - since < settings.grace_ms.as_millis() { prop_assert!(first.lost.is_empty()); }
         }
     }

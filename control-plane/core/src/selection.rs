@@ -1,7 +1,7 @@
-//! Selects the monitors of an objective, a report or a correction.
+//! Selects the monitors that an SLO, report or correction applies to.
 //!
-//! A name selects the whole past of the monitors that have it, or were deleted with it. Labels
-//! select the times in which a monitor had them.
+//! A name selects the entire history of each monitor that has that name, or had it when deleted.
+//! Labels select only the periods during which a monitor had those labels.
 
 use crate::ids::MonitorId;
 use crate::notification::coverage::{Identity, periods};
@@ -13,27 +13,27 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Names in one selection. Labels can select more.
+/// Maximum number of monitor names in a selection. Use labels to select more monitors.
 pub const NAMES: usize = 200;
 
-/// A monitor must match both fields. An empty one matches every monitor.
+/// Selects monitors that match both the names and the labels. An empty field matches every monitor.
 #[derive(Debug, Clone, Copy)]
 pub struct Selection<'a> {
     pub monitors: &'a [String],
     pub labels: &'a Labels,
 }
 
-/// A monitor that exists or existed.
+/// A current or deleted monitor.
 #[derive(Debug, Clone)]
 pub struct KnownMonitor {
     pub id: MonitorId,
-    /// In order, up to the present one.
+    /// The monitor's names and labels over time, oldest first.
     pub identities: Vec<Identity>,
     pub deleted_at: Option<Timestamp>,
 }
 
 impl KnownMonitor {
-    /// Its present name, or the last one of a deleted monitor.
+    /// Returns the monitor's current name, or its last name if it was deleted.
     pub fn name(&self) -> Option<&String> {
         self.identities.last().map(|last| &last.name)
     }
@@ -43,27 +43,28 @@ impl KnownMonitor {
     }
 }
 
-/// A selected monitor.
+/// A monitor matched by a [`Selection`].
 #[derive(Debug, Clone)]
 pub struct Member<'a> {
     pub monitor: &'a KnownMonitor,
-    /// The times in which it is selected, each with its name and labels then. Never empty.
+    /// The periods during which the monitor is selected, each with its name and labels at the time.
+    /// Never empty.
     pub parts: Vec<(Range<Timestamp>, &'a Identity)>,
 }
 
 impl<'a> Member<'a> {
-    /// Its last name and labels while it is selected.
+    /// Returns the monitor's name and labels in the last selected period.
     pub fn identity(&self) -> &'a Identity {
         self.parts[self.parts.len() - 1].1
     }
 
-    /// Whether it is selected at all times at which `other` is.
+    /// Returns `true` if this monitor is selected whenever `other` is.
     pub fn covers(&self, other: &Member<'_>) -> bool {
         let own = self.times();
         other.times().iter().all(|time| own.iter().any(|it| overlap(it, time) == *time))
     }
 
-    /// The times in which it had each value of a label.
+    /// Groups the selected periods by the value that `label` had at the time.
     pub fn times_by_value(&self, label: &str) -> BTreeMap<&'a str, Vec<Range<Timestamp>>> {
         let mut times: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (time, identity) in &self.parts {
@@ -74,14 +75,15 @@ impl<'a> Member<'a> {
         times
     }
 
-    /// The times in which it is selected.
+    /// Returns the time ranges during which the monitor is selected.
     pub fn times(&self) -> Vec<Range<Timestamp>> {
         joined(self.parts.iter().map(|(time, _)| time.clone()).collect())
     }
 }
 
 impl ManualCorrection {
-    /// The parts of it in which a monitor with these `identities` had these `labels`.
+    /// Restricts the correction to the periods in `identities` during which the monitor had
+    /// `labels`.
     pub fn while_labelled(&self, labels: &Labels, identities: &[Identity]) -> Vec<Self> {
         let labelled = periods(identities).filter(|(_, it)| has_labels(&it.labels, labels));
         let times = joined(labelled.map(|(period, _)| overlap(&period, &self.time)).collect());
@@ -90,7 +92,7 @@ impl ManualCorrection {
 }
 
 impl Selection<'_> {
-    /// The monitors that are selected at some time within `range`.
+    /// Returns the monitors that match at any time within `range`.
     pub fn members<'a>(
         &self,
         known: &'a [KnownMonitor],
@@ -101,6 +103,7 @@ impl Selection<'_> {
             if !self.monitors.is_empty() && !self.monitors.contains(name) {
                 return None;
             }
+
             let life = range.start..monitor.deleted_at.map_or(range.end, |at| at.min(range.end));
             let parts = periods(&monitor.identities)
                 .map(|(period, identity)| (overlap(&period, &life), identity))
@@ -110,20 +113,21 @@ impl Selection<'_> {
         known.iter().filter_map(member).collect()
     }
 
-    /// Every rule that it breaks. Whether its monitors exist is not checked here.
+    /// Returns all validation errors. This doesn't check that the monitors exist.
     pub fn check(&self) -> Vec<FieldProblem> {
         let mut problems = check_labels(self.labels, "labels");
         if self.monitors.len() > NAMES {
             let rule = format!("must be at most {NAMES} monitors; use a label for more");
             problems.push(FieldProblem::new("monitors", rule));
         }
+
         let wrong = self.monitors.iter().take(NAMES).enumerate().filter(|(_, it)| !is_slug(it));
         problems
             .extend(wrong.map(|(at, _)| FieldProblem::new(format!("monitors[{at}]"), NAME_RULE)));
         problems
     }
 
-    /// Like [`Self::check`], for a selection that must not be empty.
+    /// Like [`Self::validate`], but also rejects an empty selection.
     pub fn check_required(&self) -> Vec<FieldProblem> {
         match self.monitors.is_empty() && self.labels.is_empty() {
             true => {

@@ -1,9 +1,9 @@
-//! The severities of incidents. Routes match on them, and
-//! [`crate::incident::severity()`] chooses one.
+//! Incident severity levels, which are assigned by [`crate::incident::severity()`] and matched by
+//! routes.
 
 use crate::words::words;
 
-/// How severe an incident is.
+/// The severity of an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
     Info,
@@ -11,7 +11,7 @@ pub enum Severity {
     Critical,
 }
 words!(
-    /// How urgent an incident is.
+    /// The severity of an incident.
     Severity,
     "severity",
     Info = "info",

@@ -1,26 +1,26 @@
-//! Notices that two hosts use one agent's key.
+//! Detects when two hosts are using the same agent key.
 //!
-//! Each new session ends the older one, so two processes with one key take turns. A restart looks
-//! different: the replaced process never returns.
+//! Each new session ends the previous session, so two processes that share a key keep replacing
+//! each other. After an ordinary restart, the replaced process never reconnects.
 
 use uuid::Uuid;
 
-/// After this many returns in a row, the key is shared. One late Hello of a process that has ended
-/// causes two.
+/// Number of consecutive reconnections by a replaced process that indicates a shared key. A single
+/// delayed `Hello` from an exited process already causes two.
 const SHARED_AFTER_RETURNS: i64 = 4;
 
-/// The processes of an agent's newest sessions.
+/// Tracks which processes opened an agent's most recent sessions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Processes {
     pub newest: Option<Uuid>,
-    /// The one that `newest` has replaced.
+    /// The process that `newest` replaced.
     pub replaced: Option<Uuid>,
-    /// How often in a row the replaced process has returned.
+    /// Number of consecutive times that a replaced process has reconnected.
     pub returns: i64,
 }
 
 impl Processes {
-    /// The processes after `process` has begun a session.
+    /// Returns the updated state after `process` starts a session.
     #[must_use]
     pub fn after_hello(self, process: Uuid) -> Self {
         let newest = Some(process);
@@ -31,7 +31,7 @@ impl Processes {
         Self { newest, replaced: self.newest, returns }
     }
 
-    /// Whether two processes run with the agent's key.
+    /// Returns `true` if two running processes are using the agent's key.
     pub fn is_key_shared(self) -> bool {
         self.returns >= SHARED_AFTER_RETURNS
     }
@@ -41,7 +41,7 @@ impl Processes {
 mod tests {
     use super::*;
 
-    /// Each letter is the Hello of a process.
+    /// Replays a sequence of `Hello` messages, in which each letter identifies the sending process.
     fn is_shared(hellos: &str) -> bool {
         let processes = hellos.bytes().map(|letter| Uuid::from_u128(letter.into()));
         processes.fold(Processes::default(), Processes::after_hello).is_key_shared()

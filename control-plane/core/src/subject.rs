@@ -1,8 +1,8 @@
-//! The kinds of things that can have an incident. Routes and suppressions match on them.
+//! The kinds of subject that can have an incident. Routes and suppressions can match on the kind.
 
 use crate::words::words;
 
-/// What an incident is about.
+/// The kind of resource or condition that an incident concerns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum SubjectKind {
     Monitor,
@@ -10,15 +10,15 @@ pub enum SubjectKind {
     Region,
     Database,
     Channel,
-    /// The manager of named secrets.
+    /// The secret manager that provides named secrets.
     Secret,
-    /// Checks in a region take longer than usual.
+    /// Response times in a region are above their baseline.
     Latency,
-    /// An objective uses its budget too fast.
+    /// An SLO is burning its error budget too quickly.
     Objective,
 }
 words!(
-    /// What an incident is about.
+    /// The kind of resource or condition that an incident concerns.
     SubjectKind,
     "kind of subject",
     Monitor = "monitor",

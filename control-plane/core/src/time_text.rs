@@ -1,8 +1,8 @@
-//! Times and durations as text for people.
+//! Human-readable formatting of times, durations and percentages.
 
 use crate::time::{Micros, TimeDelta, Timestamp};
 
-/// `2026-01-02 03:04:05 UTC`.
+/// Formats a time as `2026-01-02 03:04:05 UTC`.
 pub fn utc(ms: Timestamp) -> String {
     hyperverge_protocol::date::utc(ms.as_millis()).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
@@ -12,7 +12,7 @@ pub fn rfc3339(at: Timestamp) -> String {
     hyperverge_protocol::date::rfc3339(at.as_millis())
 }
 
-/// `45s`, `12m 5s`, `3h 20m`, `2d 4h`: the two largest units.
+/// Formats a duration using its two largest units, such as `45s`, `12m 5s`, `3h 20m` or `2d 4h`.
 pub fn elapsed(ms: TimeDelta) -> String {
     let seconds = ms.as_secs().max(0);
     let parts = [
@@ -21,6 +21,7 @@ pub fn elapsed(ms: TimeDelta) -> String {
         (seconds / 60 % 60, "m"),
         (seconds % 60, "s"),
     ];
+
     let largest = parts.iter().position(|(count, _)| *count > 0).unwrap_or(3);
     let words: Vec<String> = parts[largest..]
         .iter()
@@ -31,7 +32,7 @@ pub fn elapsed(ms: TimeDelta) -> String {
     words.join(" ")
 }
 
-/// `0.4 ms`, `80 ms`, `2.6 s`.
+/// Formats a response time given in microseconds, such as `0.4 ms`, `80 ms` or `2.6 s`.
 pub fn latency(us: Micros) -> String {
     let us = us.as_micros();
     match us {
@@ -41,7 +42,8 @@ pub fn latency(us: Micros) -> String {
     }
 }
 
-/// `99.95%`. It rounds down, so that `100%` means all of the time.
+/// Formats a fraction as a percentage, such as `99.95%`. Rounds down, so that `100%` is only shown
+/// when it is exact.
 pub fn percent(share: f64, decimals: u8) -> String {
     let scale = 10f64.powi(decimals.into());
     let percent = (share * 100.0 * scale + 1e-6).floor() / scale;

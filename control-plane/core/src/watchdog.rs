@@ -1,26 +1,27 @@
-//! Checks that the way from a result to a notification works.
+//! Checks the health of the pipeline from check results to notifications.
 
 use crate::time::TimeDelta;
 
-/// A part that is later than this does not work, ms.
+/// Delay after which a pipeline stage is considered stalled.
 pub const LATE_MS: TimeDelta = TimeDelta::from_mins(2);
 
-/// The signs that each part of the way works.
+/// Liveness signals from each stage of the alerting pipeline.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Pulse {
-    /// A process evaluates monitors and agents.
+    /// Whether a scheduler process is evaluating monitors and agents.
     pub is_scheduled: bool,
-    /// Notifications that are late and still wait for a decision.
+    /// Number of overdue notifications that are still awaiting a decision.
     pub overdue: i64,
-    /// A notification has been failing for too long, and no receiver has accepted any since it was made.
+    /// Whether a notification has been failing for too long, with no successful delivery to any
+    /// receiver since it was created.
     pub reaches_nobody: bool,
-    /// The age of the newest result of any agent with monitors. `None`: no agent has monitors.
+    /// Age of the latest result from any agent that has monitors, or `None` if no agent has any.
     pub results_age_ms: Option<TimeDelta>,
     /// How long ago the outbox was last checked.
     pub outbox_age_ms: TimeDelta,
 }
 
-/// The part that does not work, in words.
+/// Describes the first stalled stage, or returns `None` if the pipeline is healthy.
 pub fn obstacle(pulse: &Pulse) -> Option<&'static str> {
     let late = |age: TimeDelta| age > LATE_MS;
     if !pulse.is_scheduled {

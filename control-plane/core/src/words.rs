@@ -1,6 +1,6 @@
-//! Enums with a word for each value, which is the same in the database, in JSON and in messages.
+//! Enums whose variants have one string form, shared by the database, JSON and messages.
 
-/// A word that is not one of a closed list.
+/// Error returned when a string matches none of an enum's variants.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{word}` is not a {what}")]
 pub struct UnknownWord {
@@ -8,9 +8,10 @@ pub struct UnknownWord {
     pub what: &'static str,
 }
 
-/// Gives a field-less enum its words: `as_str`, `Display`, `FromStr`, serde, and a schema.
+/// Implements `as_str`, `Display`, `FromStr`, serde and an OpenAPI schema for a fieldless enum.
 ///
-/// A doc comment before the type describes the schema. `Type as Name` gives the schema another name.
+/// A doc comment before the type becomes the schema's description. Write `Type as Name` to give the
+/// schema a different name.
 macro_rules! words {
     ($(#[doc = $text:literal])? $type:ident, $($rest:tt)+) => {
         $crate::words::words!($(#[doc = $text])? $type as $type, $($rest)+);
@@ -37,7 +38,7 @@ macro_rules! words {
             }
         }
         impl $type {
-            /// The word in the database and in JSON.
+            /// Returns the string form used in the database and in JSON.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $word),+ }
             }

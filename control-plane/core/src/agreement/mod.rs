@@ -1,8 +1,8 @@
-//! Finds regions that see something else than others. A monitor's `agree` names what they must see
-//! alike.
+//! Detects regions that observe different values for the same target. A monitor's `agree` setting
+//! lists the aspects that must match across regions.
 //!
-//! A new certificate or answer reaches the regions one after another. So [`compare`] reports a
-//! difference only if both values continue to appear.
+//! A new certificate or DNS answer reaches each region at a different time, so [`compare`] only
+//! reports a difference if both values keep appearing.
 
 mod answers;
 mod reading;
@@ -17,28 +17,30 @@ use std::collections::BTreeMap;
 pub use answers::step;
 pub use reading::{Reading, reading};
 
-/// How many of the newest checks of each region are compared.
+/// Number of recent checks to compare from each region.
 pub const CHECKS: usize = 20;
 
-/// What one region's successful checks saw of one aspect, the oldest first.
+/// The values that a region's successful checks observed for one aspect, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RegionReadings {
     pub region: String,
     pub readings: Vec<Reading>,
 }
 
-/// A difference between regions.
+/// A mismatch between the values that regions observe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
     /// The revision of the monitor.
     pub revision: i64,
     pub aspect: Aspect,
     pub since: Timestamp,
-    /// What each region sees, by its name.
+    /// Describes the observed values, keyed by region name.
     pub seen: BTreeMap<String, String>,
 }
 
-/// Compares what the regions recently saw of `aspect`. `before`: the difference that was known.
+/// Compares the regions' recent readings of `aspect`, and returns the difference, if any.
+///
+/// `previous` is the result of the last comparison.
 pub fn compare(
     spec: &MonitorSpec,
     revision: i64,
@@ -51,7 +53,8 @@ pub fn compare(
     let millis = |span: Span| TimeDelta::from_std(span.0);
     let cached_ms =
         regions.iter().flat_map(|region| &region.readings).map(|reading| reading.cached_ms);
-    // If not every check is compared, the newest of them may be some checks old.
+
+    // When checks are sampled, the latest reading may be several intervals old.
     let apart = millis(spec.interval)
         .saturating_mul(step(spec, cached_ms.max().unwrap_or(TimeDelta::ZERO)));
     let fresh_for = millis(spec.stale_after()).saturating_add(apart);
@@ -59,6 +62,7 @@ pub fn compare(
         region.readings.last().is_some_and(|newest| (now - newest.at).abs() <= fresh_for)
     };
     let seeing: Vec<&RegionReadings> = regions.iter().filter(is_fresh).collect();
+
     let since = match aspect {
         Aspect::Answers => answers::differ(spec, &seeing),
         _ => versions::differ(spec, &seeing, before.is_some()),
@@ -69,7 +73,7 @@ pub fn compare(
 }
 
 impl RegionReadings {
-    /// The newest different values that it saw.
+    /// Describes the most recent distinct values that the region observed.
     fn newest_shown(&self) -> String {
         const SHOWN: usize = 3;
         let mut shown: Vec<&str> = Vec::new();
@@ -82,7 +86,7 @@ impl RegionReadings {
     }
 }
 
-/// What one region sees while others see something else.
+/// One region's observation in a disagreement between regions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Differing {
     pub since: Timestamp,
@@ -91,7 +95,7 @@ pub struct Differing {
 }
 
 impl Difference {
-    /// What `region` sees, if the difference is about `revision`.
+    /// Returns the observation from `region`, or `None` if this difference is for another revision.
     pub fn of(&self, revision: i64, region: &str) -> Option<Differing> {
         let seen = self.seen.get(region).filter(|_| self.revision == revision)?;
         let (reason, message) = (word(self.aspect).to_owned(), seen.clone());
@@ -99,7 +103,7 @@ impl Difference {
     }
 }
 
-/// The reason of a region that sees something else than others.
+/// Returns the machine-readable reason for a mismatch in `aspect`.
 pub fn word(aspect: Aspect) -> &'static str {
     match aspect {
         Aspect::Answers => "answers_differ",
@@ -109,7 +113,7 @@ pub fn word(aspect: Aspect) -> &'static str {
     }
 }
 
-/// The meaning of such a reason, as the end of "because …".
+/// Describes a mismatch reason code as a clause that can follow "because".
 pub fn meaning(reason: &str) -> Option<&'static str> {
     Some(match reason {
         "answers_differ" => "its DNS answers differ from region to region",

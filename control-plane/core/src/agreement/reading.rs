@@ -1,27 +1,27 @@
-//! What one check saw.
+//! Extracts the values to compare from a check result.
 
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::utc;
 use hyperverge_protocol::monitor::Aspect;
 use hyperverge_protocol::outcome::Details;
 
-/// How many hex digits of a hash people see.
+/// Number of hex digits to display for a hash.
 const DIGITS: usize = 12;
 
-/// What a check saw of one aspect.
+/// The value that a check observed for one aspect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reading {
-    /// When the check started, ms.
+    /// When the check started.
     pub at: Timestamp,
-    /// The values to compare, one for each answer.
+    /// The values to compare. DNS readings have one value per answer.
     pub values: Vec<String>,
-    /// The value in words.
+    /// Human-readable description of the values.
     pub shown: String,
-    /// How long a name server may cache it, ms.
+    /// How long a resolver may cache the answer.
     pub cached_ms: TimeDelta,
 }
 
-/// What a check that started at `at` saw of `aspect`, if anything.
+/// Extracts the value of `aspect`, if present, from a check that started at `at`.
 pub fn reading(aspect: Aspect, at: Timestamp, details: &Details) -> Option<Reading> {
     let of = |value: &str, shown: String| {
         let values = vec![value.to_owned()];

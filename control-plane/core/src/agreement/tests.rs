@@ -3,7 +3,7 @@ use crate::time::units::{ms, ts};
 
 const SECOND: i64 = 1_000;
 
-/// Checks every second, in which `seen` tells what each region saw in each round.
+/// Builds one reading per second for each region, with values from `values_for(region, round)`.
 fn regions(
     rounds: i64,
     count: i64,
@@ -85,6 +85,7 @@ fn a_difference_lasts_until_every_region_saw_the_same_twice() {
     let after = |rounds| found("certificate", &regions(rounds, 3, until(5)), Some(&before));
     assert_eq!(after(6).map(|it| it.since), Some(before.since));
     assert_eq!(after(7), None);
+
     let spec = spec("certificate", "");
     let revised =
         compare(&spec, 2, spec.agree[0], &regions(7, 3, until(6)), Some(&before), ts(7 * SECOND));
@@ -137,16 +138,19 @@ fn answers_that_are_repeated_on_the_way_are_compared_for_longer() {
     let mut cached = regions(20, 3, inside);
     cached[0].readings[3].cached_ms = ms(60 * SECOND);
     assert!(found("answers", &cached, None).is_none());
+
     let spec = spec("answers", "");
     assert_eq!(
         (step(&spec, ms(0)), step(&spec, ms(60 * SECOND)), step(&spec, ms(86_400 * SECOND))),
         (1, 40, 200)
     );
+
     for reading in cached.iter_mut().flat_map(|region| &mut region.readings) {
         reading.at = ts(reading.at.as_millis() * 40);
     }
     assert!(found("answers", &cached, None).is_some());
-    // The next check to compare comes 40 s after the newest.
+
+    // The readings stay fresh until the next sample, which is due 40 s after the latest.
     let later = newest(&cached) + ms(39 * SECOND);
     assert!(compare(&spec, 1, spec.agree[0], &cached, None, later).is_some());
 }

@@ -1,14 +1,14 @@
-//! Compares what should have one value: the certificate, the body, the HTTP version.
+//! Compares aspects that should have a single value: the certificate, body and HTTP version.
 //!
-//! Behind a load balancer, one region may see two values. So the checks of all regions are compared
-//! in the order of time. If a value returns after another one was seen, both are in use.
+//! A region may see two values behind a load balancer, so checks from all regions are merged in
+//! time order. If a value reappears after a different value was seen, both must be in use.
 
 use super::RegionReadings;
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
-/// Since when two values are in use at the same time.
+/// Returns the time since which two values have been in use simultaneously, if any.
 pub(super) fn differ(
     spec: &MonitorSpec,
     regions: &[&RegionReadings],
@@ -20,6 +20,7 @@ pub(super) fn differ(
     if is_one {
         return None;
     }
+
     let checks = fail_after.max(if known { recover_after } else { 0 }) as usize;
     let checks = timeline(regions, checks.saturating_add(1));
     let (mut seen, mut returns, mut since) = (BTreeSet::new(), 0, None);
@@ -31,11 +32,13 @@ pub(super) fn differ(
             returns += u32::from(!is_new);
         }
     }
-    // A known difference lasts as long as any value returns.
-    since.filter(|_| returns >= if known { 1 } else { fail_after })
+
+    // A single recurring value is enough to sustain an ongoing difference.
+    let min_recurrences = if known { 1 } else { fail_after };
+    if returns >= min_recurrences { since } else { None }
 }
 
-/// The newest `most` checks of each region in the order of time.
+/// Returns the latest `limit` checks from each region, merged in time order.
 fn timeline<'a>(regions: &[&'a RegionReadings], most: usize) -> Vec<(Timestamp, &'a [String])> {
     let newest = regions.iter().flat_map(|region| region.readings.iter().rev().take(most));
     let mut checks: Vec<_> = newest.map(|reading| (reading.at, &reading.values[..])).collect();

@@ -1,12 +1,12 @@
-//! Step 2: which agent checks which monitor in which region, and from which slot.
+//! Assigns each monitor to one agent per region, starting from a given slot (step 2).
 //!
-//! A monitor moves to another agent of its region if its own is offline, barred (revoked or
-//! quarantined), draining, or cannot make the check. An agent that joins gets its share.
-//! `placement.rs` chooses.
+//! A monitor moves to another agent in the region if its agent is offline, barred (revoked or
+//! quarantined), draining or unable to run the check. Monitors are also rebalanced when an agent
+//! joins. See `placement.rs` for how agents are chosen.
 //!
-//! A hand-over names one slot: the old assignment ends before it, and the new one begins with it.
-//! Within a revision the anchor never moves, so a slot number always means the same moment. A
-//! changed specification is a new revision, and begins at once.
+//! A handover happens at a single slot: the old assignment ends just before that slot and the new
+//! assignment starts with it. The anchor is fixed within a revision, so a slot number always refers
+//! to the same time. Changing the spec creates a new revision, which starts immediately.
 
 mod monitors_without_votes;
 pub mod parts;
@@ -30,7 +30,7 @@ pub use regions::seat_names;
 pub use slots::Slots;
 pub use versions::{VersionGroup, VersionInput, compare_versions};
 
-/// Everything an organisation's assignments depend on.
+/// The state needed to plan an organisation's assignments.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
     pub monitors: Vec<Monitor>,
@@ -39,33 +39,33 @@ pub struct Input {
     pub agents: Vec<Agent>,
     /// Current assignments, at most one for each (monitor, region).
     pub current: Vec<Current>,
-    /// For a (monitor, region) without a current assignment, the newest ended one.
+    /// The most recently ended assignment for each (monitor, region) that is currently unassigned.
     pub ended: Vec<Ended>,
     #[serde(default)]
     pub refusals: Vec<Refusal>,
-    /// How many monitors get new assignments at about this time, if that is more than these.
+    /// Total number of monitors being assigned at about this time, if `monitors` is only a subset.
     #[serde(default)]
     pub together: usize,
-    /// How many monitors the organisation has, for [`Slots::on_tick`].
+    /// Total number of monitors in the organisation, used by [`Slots::align_to_tick`].
     #[serde(default)]
     pub monitor_count: usize,
 }
 
-/// A monitor, as the planner needs it.
+/// The monitor properties that affect assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Monitor {
     pub id: MonitorId,
     pub revision: i64,
     pub enabled: bool,
     pub interval_ms: TimeDelta,
-    /// Names, or `*` for all.
+    /// Region names, or `*` for all public regions.
     pub regions: BTreeSet<String>,
     /// The capability that an agent needs for this kind of check.
     pub capability: String,
-    /// Capabilities for newer features that the specification uses (`MonitorSpec::needs`).
+    /// Additional capabilities required by newer features in the spec (see `MonitorSpec::needs`).
     #[serde(default)]
     pub needs: BTreeSet<String>,
-    /// Whether the first check of a revision follows at once.
+    /// Whether the first check of a new revision runs immediately.
     #[serde(default)]
     pub at_once: bool,
     #[serde(default)]
@@ -73,14 +73,14 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Takes from a specification what the planner needs.
+    /// Extracts the properties that affect assignment from `spec`.
     pub fn of(id: MonitorId, revision: i64, spec: &MonitorSpec) -> Self {
         Self {
             id,
             revision,
             enabled: spec.enabled,
             interval_ms: TimeDelta::from_std(spec.interval.0).max(TimeDelta::MILLISECOND),
-            // A job reports by itself, so no agent checks it.
+            // Heartbeat monitors are pinged by their jobs, so they need no agent.
             regions: match spec.kind {
                 Kind::Heartbeat => BTreeSet::new(),
                 _ => spec.regions.iter().cloned().collect(),
@@ -92,13 +92,14 @@ impl Monitor {
         }
     }
 
-    /// The capabilities that an agent lacks for this monitor. Empty if it can run it.
+    /// Returns the capabilities that this monitor requires but that are missing from
+    /// `capabilities`.
     pub fn lacking(&self, capabilities: &BTreeSet<String>) -> impl Iterator<Item = &str> {
         let wanted = std::iter::once(&self.capability).chain(&self.needs);
         wanted.filter(|word| !capabilities.contains(*word)).map(String::as_str)
     }
 
-    /// Whether the monitor runs in this region.
+    /// Returns `true` if the monitor is configured to run in `region`.
     pub fn runs_in(&self, region: &Region) -> bool {
         self.regions.contains(&region.name) || (self.regions.contains("*") && !region.is_private)
     }
@@ -108,7 +109,7 @@ impl Monitor {
 pub struct Region {
     pub id: RegionId,
     pub name: String,
-    /// `*` leaves it out.
+    /// Private regions are not matched by the `*` wildcard.
     #[serde(default)]
     pub is_private: bool,
 }
@@ -119,21 +120,22 @@ pub struct Agent {
     pub region_id: RegionId,
     pub health: Health,
     pub capabilities: BTreeSet<String>,
-    /// The results of all its slots up to this time have arrived.
+    /// The time up to which all of the agent's results have been received.
     pub complete_through: Option<Timestamp>,
-    /// The agent fails targets that others see healthy (`vantage`), so its results do not count.
+    /// Whether the agent's results are ignored because it reports failures for targets that other
+    /// agents find healthy (see `vantage`).
     #[serde(default)]
     #[serde(rename = "discredited")]
     pub distrusted: bool,
-    /// It gets only monitors that no other agent can check.
+    /// A draining agent is only assigned monitors that no other agent can check.
     #[serde(default)]
     pub is_draining: bool,
-    /// It has been online for long enough to get monitors of other agents.
+    /// Whether the agent has been online long enough for monitors to be rebalanced onto it.
     #[serde(default)]
     pub is_settled: bool,
 }
 
-/// Whether an agent can have monitors.
+/// An agent's availability for assignments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Health {
@@ -141,11 +143,11 @@ pub enum Health {
     Healthy,
     /// Enrolled, but offline, stopping or never connected.
     Silent,
-    /// Revoked or quarantined. It must not have any monitors.
+    /// Revoked or quarantined, and must not be assigned any monitors.
     Barred,
 }
 
-/// A current assignment.
+/// An assignment that is currently in effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Current {
     pub monitor_id: MonitorId,
@@ -157,7 +159,7 @@ pub struct Current {
     pub predecessor_through: Option<Timestamp>,
 }
 
-/// The newest assignment of a (monitor, region) that has none now.
+/// The last assignment of a (monitor, region) that is currently unassigned.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ended {
     pub monitor_id: MonitorId,
@@ -167,7 +169,7 @@ pub struct Ended {
     pub slots: Slots,
 }
 
-/// What to write, in order: all ends before all assigns.
+/// The assignment changes to store. Apply all of `to_end` before `to_start`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     pub ends: Vec<End>,
@@ -179,28 +181,30 @@ impl Plan {
         self.ends.is_empty() && self.assigns.is_empty()
     }
 
-    /// The agents whose sets change.
+    /// Returns the IDs of the agents whose assignment sets change.
     pub fn agents(&self) -> BTreeSet<&str> {
         let ended = self.ends.iter().map(|end| end.agent_id.as_str());
         ended.chain(self.assigns.iter().map(|assign| assign.agent_id.as_str())).collect()
     }
 }
 
-/// The end of a current assignment.
+/// A planned change that ends a current assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct End {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
     pub agent_id: String,
-    /// The last slot that it owns. Below its first slot if it never owned one.
+    /// The assignment's last slot. This precedes the first slot if the assignment never took
+    /// effect.
     pub last_slot: i64,
-    /// Its agent is distrusted, so the monitor counts as never checked in this region.
+    /// Whether the agent is distrusted, in which case the monitor is treated as never having been
+    /// checked in this region.
     #[serde(default)]
     pub doubted: bool,
     pub reason: Reason,
 }
 
-/// The beginning of an assignment.
+/// A planned change that starts an assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assign {
     pub monitor_id: MonitorId,
@@ -209,33 +213,33 @@ pub struct Assign {
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
-    /// How far the previous agent had reported, if it had the same revision.
+    /// The time up to which the previous agent had reported results, if it ran the same revision.
     pub predecessor_through: Option<Timestamp>,
     pub reason: Reason,
 }
 
-/// Why an assignment begins or ends.
+/// The reason for starting or ending an assignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reason {
-    /// No agent had the monitor.
+    /// The monitor was previously unassigned.
     New,
     /// The specification changed.
     Revised,
     /// The monitor was deleted or disabled, or it does not run in the region any more.
     OutOfScope,
-    /// Its agent is offline.
+    /// The assigned agent is offline.
     AgentSilent,
-    /// Its agent was revoked or quarantined.
+    /// The assigned agent was revoked or quarantined.
     AgentBarred,
-    /// Its agent cannot make this kind of check.
+    /// The assigned agent doesn't support this kind of check.
     AgentIncapable,
-    /// Its agent has refused the check, and another one may make it.
+    /// The assigned agent rejected the check, and another agent may be able to run it.
     AgentRefuses,
-    /// Its agent is draining.
+    /// The assigned agent is draining.
     AgentDraining,
-    /// Another agent gets its share of the region's monitors.
+    /// The monitor is moving to balance load across the region's agents.
     Spread,
-    /// It begins too far in the future, because the clock was set back.
+    /// The assignment starts too far in the future because the clock moved backwards.
     ClockSetBack,
 }

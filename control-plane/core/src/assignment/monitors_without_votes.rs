@@ -1,9 +1,9 @@
-//! Finds monitors that cannot be `up`, because too few of their regions have an agent.
+//! Finds monitors that cannot be `up` because too few of their regions have an agent.
 //!
-//! A monitor that is steadily up has nothing stored but its assignments. When those end, nothing
-//! else would cause its evaluation. Each round lists the monitors for which too many regions have
-//! no data. A monitor that stays up through its other regions is listed only once, when a region
-//! loses its agent.
+//! A monitor that is steadily up has no stored state besides its assignments, so nothing else would
+//! trigger an evaluation when they end. Every planning round therefore lists the monitors that lack
+//! data in too many regions. A monitor whose other regions keep it up is listed only once, when a
+//! region loses its agent.
 
 use super::{Agent, Input, Monitor, Plan, Region, seat_names};
 use crate::ids::{MonitorId, RegionId};
@@ -11,15 +11,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Place = (MonitorId, RegionId);
 
-/// The enabled monitors that cannot be up after `plan`: the regions without an agent, or with a
-/// distrusted one, could make a quorum. Also those that lose their agent in a region with `plan`,
-/// because their other regions may have no data either. That includes monitors that `input` lacks
-/// because they cannot be read.
+/// Returns the enabled monitors that cannot be up once `plan` is applied, because the regions
+/// without a trusted agent could form a quorum.
+///
+/// Also returns monitors that `plan` leaves unassigned in a region, since their other regions may
+/// have no data either. This includes monitors that are missing from `input` because they could not
+/// be read.
 pub fn monitors_without_votes(input: &Input, plan: &Plan) -> BTreeSet<MonitorId> {
     let after = After::of(input, plan);
     let enabled = || input.monitors.iter().filter(|monitor| monitor.enabled);
     let mut found: BTreeSet<MonitorId> =
         enabled().filter(|monitor| after.has_no_vote(monitor)).map(|monitor| monitor.id).collect();
+
     let left = plan.ends.iter().map(|end| (end.monitor_id, end.region_id));
     found.extend(left.filter(|place| !after.holders.contains_key(place)).map(|(id, _)| id));
     for paused in input.monitors.iter().filter(|monitor| !monitor.enabled) {
@@ -46,6 +49,7 @@ impl<'a> After<'a> {
         }
         let assigns = plan.assigns.iter();
         holders.extend(assigns.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)));
+
         Self {
             regions: input.regions.iter().map(|r| (r.name.as_str(), r)).collect(),
             agents: input.agents.iter().map(|a| (a.id.as_str(), a)).collect(),
@@ -60,7 +64,7 @@ impl<'a> After<'a> {
         let silent = seats.iter().filter(|region| !self.may_vote(monitor.id, region)).count();
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         let needed = monitor.quorum.votes(count(seats.len()));
-        // A job names no region.
+        // Heartbeat monitors have no regions, so they never lack votes.
         !monitor.regions.is_empty() && (count(seats.len()) < needed || count(silent) >= needed)
     }
 

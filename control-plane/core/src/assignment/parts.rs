@@ -1,69 +1,72 @@
-//! Divides an agent's set into parts, so that a change rewrites only one of them.
+//! Splits an agent's assignment set into parts, so that a change only rewrites one part.
 //!
-//! A part has the agent's monitors of one range of ids. Ids rise with time, so a new monitor goes
-//! into the part with the highest range. A part that grows too large is cut, and the other pieces
-//! become new parts. A part never changes its number.
+//! Each part covers a range of monitor IDs. IDs increase over time, so new monitors go into the
+//! part with the highest range. An oversized part is split, and the extra pieces become new parts.
+//! Existing parts keep their indices.
 
 use crate::ids::MonitorId;
 use hyperverge_protocol::limits::{SET_PART_BYTES, SET_PARTS};
 use std::ops::Range;
 
-/// The size of a part while there are few, in bytes. A change encodes and stores a whole part.
+/// Maximum part size for sets with few parts. Kept small because every change encodes and stores a
+/// whole part.
 const SMALL_PART_BYTES: usize = 64 * 1024;
-/// From this number of parts on, they may be as large as the link allows.
+/// Once a set has this many parts, each part may grow to the protocol's size limit.
 const SMALL_PARTS: usize = SET_PARTS / 2;
 
-/// The ranges of a set's parts, by part.
+/// The range of monitor IDs covered by each part of an assignment set.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Layout {
-    /// The lowest id of each part's range, which ends at the next higher one. The lowest of all is nil.
+    /// The lowest ID of each part. A part extends to the next higher bound, and the smallest bound
+    /// is the nil UUID.
     firsts: Vec<MonitorId>,
 }
 
 impl Layout {
-    /// The layout with these lowest ids. `None` if they do not cover every id.
+    /// Creates a layout from each part's lowest ID. Returns `None` unless the parts cover every ID.
     pub fn of(firsts: Vec<MonitorId>) -> Option<Self> {
         firsts.contains(&MonitorId::nil()).then_some(Self { firsts })
     }
 
-    /// The lowest id of each part.
+    /// Returns the lowest ID of each part.
     pub fn firsts(&self) -> &[MonitorId] {
         &self.firsts
     }
 
-    /// The part that holds `monitor_id`.
+    /// Returns the index of the part that contains `monitor_id`.
     pub fn part_of(&self, monitor_id: MonitorId) -> usize {
         let firsts = self.firsts.iter().enumerate();
         let below = firsts.filter(|(_, first)| **first <= monitor_id);
         below.max_by_key(|(_, first)| **first).map_or(0, |(part, _)| part)
     }
 
-    /// The ids of `part`.
+    /// Returns the range of IDs that `part` covers.
     pub fn range(&self, part: usize) -> Range<MonitorId> {
         let first = self.firsts.get(part).copied().unwrap_or_default();
         let next = self.firsts.iter().filter(|other| **other > first).min();
         first..next.copied().unwrap_or(MonitorId::max())
     }
 
-    /// Adds a part whose ids begin with `first`, and returns its number.
+    /// Adds a part starting at `lower_bound`, and returns its index.
     pub fn push(&mut self, first: MonitorId) -> usize {
         self.firsts.push(first);
         self.firsts.len() - 1
     }
 
-    /// How many bytes a part may have before it is cut.
+    /// Returns the size above which a part is split.
     pub fn part_bytes(&self) -> usize {
         if self.firsts.len() < SMALL_PARTS { SMALL_PART_BYTES } else { SET_PART_BYTES }
     }
 }
 
-/// How many bytes a part may have in a new layout of a set of `total` bytes.
+/// Returns the maximum part size for a new layout of a set of `total` bytes.
 pub fn new_part_bytes(total: usize) -> usize {
     (total / SMALL_PARTS).clamp(SMALL_PART_BYTES, SET_PART_BYTES)
 }
 
-/// Cuts a list of items with these sizes into pieces of at most `limit`. A larger item has a piece of its own.
-/// There is always at least one piece.
+/// Splits items with the given `sizes` into index ranges whose total size is at most `limit`.
+///
+/// An item larger than `limit` gets its own range. Always returns at least one range.
 pub fn cut(sizes: &[usize], limit: usize) -> Vec<Range<usize>> {
     let (mut pieces, mut begin, mut filled) = (Vec::new(), 0, 0);
     for (index, size) in sizes.iter().enumerate() {

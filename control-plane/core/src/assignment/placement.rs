@@ -1,4 +1,4 @@
-//! Chooses the agent of a region for a monitor, and decides whether the monitor moves to it.
+//! Chooses which of a region's agents runs a monitor, and when to reassign the monitor.
 
 use super::{Agent, Health, Input, Monitor, Reason};
 use crate::ids::{MonitorId, RegionId};
@@ -7,29 +7,29 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
-/// Monitors with a longer interval are not spread. They cause little load, and would be without
-/// data for long if their new agent refused them.
+/// Monitors with a longer interval are not rebalanced. They cause little load, and would have a
+/// long gap in their data if the new agent rejected them.
 const SPREAD_INTERVAL_MS: TimeDelta = TimeDelta::from_mins(15);
 
-/// An agent has answered that it may not or cannot check a monitor.
+/// An agent's report that it is unable or not permitted to check a monitor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
     pub monitor_id: MonitorId,
     pub agent_id: String,
-    /// The newest revision that it has refused since its last start.
+    /// The latest revision that the agent has rejected since it last started.
     pub current_revision: Option<i64>,
 }
 
-/// What an agent's answers say about a monitor. The worst comes first.
+/// Whether an agent is expected to accept a monitor, ordered from least to most likely.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Willingness {
     Refuses,
-    /// It has refused an older revision, or has restarted since.
+    /// The agent rejected an older revision, or has restarted since the rejection.
     Doubtful,
     Willing,
 }
 
-/// The agents and their refusals.
+/// An index of online agents and the monitors they have rejected.
 pub(super) struct Placement<'a> {
     online: BTreeMap<RegionId, Vec<&'a Agent>>,
     refusals: BTreeMap<(MonitorId, &'a str), Option<i64>>,
@@ -46,8 +46,10 @@ impl<'a> Placement<'a> {
         Self { online, refusals: refusals.collect() }
     }
 
-    /// The best online agent that is capable. Among equals, rendezvous hashing decides: a score
-    /// depends only on agent and monitor, so a change of one agent moves only its own share.
+    /// Returns the best online agent that can run `monitor`.
+    ///
+    /// Ties are broken by rendezvous hashing. Each score depends only on the agent and the monitor,
+    /// so adding or removing an agent only moves that agent's monitors.
     pub(super) fn pick(&self, monitor: &Monitor, region_id: RegionId) -> Option<&'a Agent> {
         let online = self.online.get(&region_id)?.iter().copied();
         let capable = online.filter(|agent| monitor.lacking(&agent.capabilities).next().is_none());
@@ -58,7 +60,8 @@ impl<'a> Placement<'a> {
         })
     }
 
-    /// The agent that gets the monitor instead of `holder`, and why. `None`: the holder keeps it.
+    /// Returns the replacement for `assignee` and the reason for the move, or `None` if the monitor
+    /// should stay where it is.
     pub(super) fn change(
         &self,
         monitor: &Monitor,
@@ -69,6 +72,7 @@ impl<'a> Placement<'a> {
         let Some(holder) = holder.filter(|agent| agent.health != Health::Barred) else {
             return Some((best(), Reason::AgentBarred));
         };
+
         if holder.health == Health::Healthy {
             if monitor.lacking(&holder.capabilities).next().is_some() {
                 return Some((best(), Reason::AgentIncapable));
@@ -77,7 +81,9 @@ impl<'a> Placement<'a> {
                 return None;
             }
         }
-        // An offline agent may continue to check, so it keeps what no other can take over.
+
+        // An offline agent may still be running checks, so it keeps any monitors that no other
+        // agent can take over.
         let other = best().filter(|other| other.id != holder.id)?;
         let reason = match self.willingness(monitor, other) {
             Willingness::Refuses => return None,
@@ -99,7 +105,9 @@ impl<'a> Placement<'a> {
     }
 }
 
-/// A distrusted agent keeps its monitors, because only their results can restore its trust.
+/// Returns `true` if `monitor` may move to `candidate` to balance load.
+///
+/// A distrusted agent keeps its monitors, because it needs their results to regain trust.
 fn may_spread(monitor: &Monitor, holder: &Agent, other: &Agent) -> bool {
     let is_trusted = !holder.distrusted && !other.distrusted;
     monitor.interval_ms <= SPREAD_INTERVAL_MS

@@ -1,4 +1,4 @@
-//! Plans which assignments begin and end.
+//! Plans which assignments to start and end.
 
 use super::placement::Placement;
 use super::slots::first_due;
@@ -10,17 +10,19 @@ use hyperverge_protocol::limits::SET_LEAD;
 use std::collections::{BTreeMap, BTreeSet};
 
 const LEAD_MS: TimeDelta = TimeDelta::from_millis(SET_LEAD.as_millis() as i64);
-/// If the clock was set back by less than this, assignments stay as they are, ms.
+/// Assignments are left unchanged if the clock moves backwards by less than this.
 const SET_BACK_MS: TimeDelta = TimeDelta::from_secs(3);
 
 type Place = (MonitorId, RegionId);
 
-/// Plans the changes at `now` (ms). Once they are applied, planning again returns an empty plan.
+/// Plans the assignment changes needed at `now`. Planning again after applying them returns an
+/// empty plan.
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let facts = Facts::of(input);
     let mut plan = Plan::default();
     let mut wanted = BTreeSet::new();
     let together = input.together.max(input.monitors.len());
+
     for monitor in input.monitors.iter().filter(|monitor| monitor.enabled) {
         let scope = facts.scope(monitor);
         let first = first_due(monitor.id, monitor.interval_ms, together, now);
@@ -42,10 +44,14 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
                 &mut plan,
             );
         }
-        for assign in plan.assigns[planned..].iter_mut().filter(|_| monitor.at_once) {
-            facts.hurry(assign, first);
+
+        if monitor.at_once {
+            for assign in &mut plan.assigns[planned..] {
+                facts.hurry(assign, first);
+            }
         }
     }
+
     for current in &input.current {
         if !wanted.contains(&(current.monitor_id, current.region_id)) {
             let last_slot = cut(current.slots, now) - 1;
@@ -55,9 +61,9 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
     plan
 }
 
-/// The input, by key.
+/// The planner's input, indexed for lookups.
 struct Facts<'a> {
-    /// By name, which is the order of ranks.
+    /// Keyed by name. A region's rank follows this order.
     regions: BTreeMap<&'a str, &'a Region>,
     placement: Placement<'a>,
     agents: BTreeMap<&'a str, &'a Agent>,
@@ -76,13 +82,13 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// The regions a monitor runs in, by name.
+    /// Returns the IDs of the regions that `monitor` runs in, ordered by region name.
     fn scope(&self, monitor: &Monitor) -> Vec<RegionId> {
         self.regions.values().filter(|it| monitor.runs_in(it)).map(|it| it.id).collect()
     }
 
-    /// The rank in `scope` and the slots of a region that already has the monitor's present
-    /// revision.
+    /// Finds a region that already runs the monitor's current revision, and returns its index in
+    /// `region_ids` and its slots.
     fn held(&self, monitor: &Monitor, scope: &[RegionId]) -> Option<(u32, Slots)> {
         (0u32..).zip(scope).find_map(|(rank, region_id)| {
             let current = self.current.get(&(monitor.id, *region_id))?;
@@ -107,6 +113,7 @@ impl<'a> Facts<'a> {
             }
             return;
         };
+
         let holder = self.agents.get(current.agent_id.as_str()).copied();
         let revised = current.revision != monitor.revision;
         let set_back = is_ahead(current.slots.regular(), current.first_slot, now);
@@ -116,11 +123,13 @@ impl<'a> Facts<'a> {
             None if set_back => (holder, Reason::ClockSetBack),
             None => return,
         };
+
         let slots = if revised { spread } else { current.slots.regular() };
         let first_slot =
             if revised { cut(slots, now) } else { cut_after(slots, current.first_slot - 1, now) };
         let last_slot = if revised { cut(current.slots, now) - 1 } else { first_slot - 1 };
         plan.ends.push(self.end(current, last_slot, reason));
+
         if let Some(agent) = successor {
             let through = if revised { None } else { reported(current, holder) };
             let next = Next { first_slot, slots, through, reason };
@@ -128,7 +137,8 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Lets a region that has no result of this revision yet check at `first`.
+    /// Brings the first check forward to `first_due_at` if the region has no results for this
+    /// revision yet.
     fn hurry(&self, assign: &mut Assign, first: Timestamp) {
         let place = (assign.monitor_id, assign.region_id);
         let is_able = (self.agents.get(assign.agent_id.as_str()))
@@ -142,8 +152,8 @@ impl<'a> Facts<'a> {
         (assign.first_slot, assign.slots) = hurried.unwrap_or((assign.first_slot, assign.slots));
     }
 
-    /// Where a monitor continues in a region that had no agent for a while. Within a revision the
-    /// anchor stays, and no slot is assigned twice.
+    /// Returns the first slot and the schedule for a region that has been without an agent. Within
+    /// a revision, the anchor is preserved and no slot is assigned twice.
     fn resume(
         &self,
         place: Place,
@@ -173,25 +183,27 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// The first slot for which a set made now still arrives in time.
+/// Returns the first slot that leaves enough time to deliver a new assignment set to the agent.
 fn cut(slots: Slots, now: Timestamp) -> i64 {
     slots.first_after(now + LEAD_MS.min(slots.interval_ms))
 }
 
-/// The same, but after `known`, the last slot that was assigned. A slot is assigned twice only if
-/// the clock was set back.
+/// Returns the earliest handover slot after `last_assigned`. A slot is only assigned twice if the
+/// clock moved backwards.
 fn cut_after(slots: Slots, known: i64, now: Timestamp) -> i64 {
     let first = cut(slots, now);
     if is_ahead(slots, known + 1, now) { first } else { first.max(known + 1) }
 }
 
-/// Whether the clock was set back since `slot` was assigned.
+/// Returns `true` if `slot` is so far ahead that the clock must have moved backwards since it was
+/// assigned.
 fn is_ahead(slots: Slots, slot: i64, now: Timestamp) -> bool {
     let latest = now + LEAD_MS.min(slots.interval_ms) + slots.interval_ms + SET_BACK_MS;
     slots.due(slot) > latest
 }
 
-/// How far results have arrived when the agent changes. `None` if the old agent is distrusted.
+/// Returns the time up to which results are complete at a handover, or `None` if the outgoing agent
+/// is distrusted.
 fn reported(current: &Current, holder: Option<&Agent>) -> Option<Timestamp> {
     if holder.is_some_and(|agent| agent.distrusted) {
         return None;

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
-/// The names of a monitor's regions. All of them count for the quorum, with or without data.
-/// `known` are the regions that have had an agent, and are neither retired nor private. `*` stands
-/// for them.
+/// Returns the names of a monitor's regions, all of which count towards the quorum even without
+/// data.
+///
+/// The `*` wildcard expands to `public`: the regions that have had an agent and are neither retired
+/// nor private.
 pub fn seat_names<'a>(
     named: impl Iterator<Item = &'a str>,
     known: impl Iterator<Item = &'a str>,

@@ -1,12 +1,12 @@
-//! Slot k of a (monitor, region, revision) is due at anchor + k × interval.
+//! Check schedules. Slot `k` of a (monitor, region, revision) is due at `anchor + k * interval`.
 //!
-//! The anchor lies within the first interval, so slot numbers count intervals since the Unix epoch.
-//! They need no stored state, survive restarts and restored backups, and always rise.
+//! The anchor is less than one interval, so slot numbers count intervals since the Unix epoch. They
+//! always increase, need no stored state, and survive restarts and restores from backup.
 //!
-//! The anchor spreads the regions of a monitor evenly over the interval. It comes from the time at
-//! which the revision was first planned, or from the monitor's id. A region whose turn comes much
-//! later makes its first check at once: the slot that is under way is due at `first_due_ms`.
-//! The planner then moves the anchor to the next tick; see `ticks.rs`.
+//! Anchors stagger a monitor's regions evenly across the interval. They are derived from the time
+//! when the revision was first planned, or from the monitor ID. A region that would wait long for
+//! its first check runs it immediately instead, by making the current slot due at `first_due_ms`.
+//! Finally, the planner rounds the anchor up to the next tick (see `ticks.rs`).
 
 use crate::ids::MonitorId;
 use crate::time::{TimeDelta, Timestamp};
@@ -14,24 +14,24 @@ use hyperverge_protocol::limits::SET_LEAD;
 use sha2::{Digest, Sha256};
 
 const LEAD_MS: TimeDelta = TimeDelta::from_millis(SET_LEAD.as_millis() as i64);
-/// The first checks of monitors that are planned together are spread over at least this time, ms.
+/// Minimum window over which the first checks of a batch of monitors are spread.
 const APART_MS: TimeDelta = TimeDelta::from_secs(2);
-/// The time that each of many such monitors adds, ms.
+/// How much each monitor in a large batch widens the jitter window.
 const EACH_MS: TimeDelta = TimeDelta::from_millis(10);
-/// A region whose turn comes at most this much later makes no earlier check, ms.
+/// A first check is only brought forward if that saves more than this much time.
 const SOON_MS: TimeDelta = TimeDelta::from_secs(3);
 
-/// A monitor with its interval in ms, the rank of the region (from 0), and the number of regions.
+/// The monitor ID, check interval, zero-based region rank and number of regions.
 type Place = (MonitorId, TimeDelta, u32, u32);
 
-/// How long after the first region this one checks, ms.
+/// Returns the delay between the first region's check and this region's check.
 fn turn((monitor_id, interval_ms, rank, regions): Place) -> TimeDelta {
     let regions = i64::from(regions.max(1));
     let turn = (i64::from(rank) + number(monitor_id, 1, regions)) % regions;
     interval_ms.max(TimeDelta::MILLISECOND) * turn / regions
 }
 
-/// A stable number below `most` from a monitor's id. Each `which` gives another one.
+/// Hashes a monitor ID to a stable number below `bound`. Each `index` gives an independent hash.
 fn number(monitor_id: MonitorId, which: usize, most: i64) -> i64 {
     let digest = Sha256::digest(monitor_id.as_bytes());
     let mut bytes = [0; 8];
@@ -39,18 +39,20 @@ fn number(monitor_id: MonitorId, which: usize, most: i64) -> i64 {
     (u64::from_be_bytes(bytes) % most.max(1).unsigned_abs()).cast_signed()
 }
 
-/// When the slots of one (monitor, region, revision) are due.
+/// The check schedule of one (monitor, region, revision).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Slots {
     pub anchor_ms: Timestamp,
-    /// At least 1.
+    /// Time between checks. Always positive.
     pub interval_ms: TimeDelta,
-    /// The slot that is under way at this time is due then, and not at its beginning.
+    /// Due time of an expedited first check. The slot containing this time is due then, instead of
+    /// at the start of the slot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_due_ms: Option<Timestamp>,
 }
 
-/// When the first check of a monitor is due that is planned at `now`, as one of `together`.
+/// Returns when the first check is due for a monitor planned at `now` in a batch of `batch_size`
+/// monitors.
 pub(super) fn first_due(
     monitor_id: MonitorId,
     interval_ms: TimeDelta,
@@ -63,17 +65,18 @@ pub(super) fn first_due(
 }
 
 impl Slots {
-    /// Slots that are all due at their beginning.
+    /// Creates a schedule in which every check is due at the start of its slot.
     pub const fn new(anchor_ms: Timestamp, interval_ms: TimeDelta) -> Self {
         Self { anchor_ms, interval_ms, first_due_ms: None }
     }
 
-    /// The same slots without an earlier first check.
+    /// Returns this schedule without its expedited first check.
     pub(super) fn regular(self) -> Self {
         Self::new(self.anchor_ms, self.interval_ms)
     }
 
-    /// The slots of `monitor_id` in the region of `rank` (from 0) among `regions`.
+    /// Creates the schedule for the region with zero-based `rank`, deriving the anchor from
+    /// `monitor_id`.
     pub fn spread(monitor_id: MonitorId, interval_ms: TimeDelta, rank: u32, regions: u32) -> Self {
         let interval_ms = interval_ms.max(TimeDelta::MILLISECOND);
         let phase = TimeDelta::from_millis(number(monitor_id, 0, interval_ms.as_millis()));
@@ -81,21 +84,22 @@ impl Slots {
         Self::new(Timestamp::UNIX_EPOCH + (phase + step) % interval_ms, interval_ms)
     }
 
-    /// The first slot and the slots of an assignment whose first check is due at `first_due_ms`
-    /// instead of with `first_slot`. `None` if that gains little.
+    /// Brings the first check forward from `first_slot` to `first_due_ms`, and returns the new
+    /// first slot and schedule. Returns `None` if this would save little time.
     pub(super) fn hurried(self, first_slot: i64, first_due_ms: Timestamp) -> Option<(i64, Self)> {
         let is_far = self.due(first_slot) - first_due_ms > SOON_MS;
         let slots = Self { first_due_ms: Some(first_due_ms), ..self };
         (is_far && self.first_after(first_due_ms) == first_slot).then_some((first_slot - 1, slots))
     }
 
-    /// The slots if the region of another `rank` already has `slots`.
+    /// Creates a schedule that is staggered relative to another region, given that region's `rank`
+    /// and `slots`.
     pub fn beside(place: Place, (rank, slots): (u32, Self)) -> Self {
         let (monitor_id, interval_ms, _, regions) = place;
         Self::after(place, slots.anchor_ms - turn((monitor_id, interval_ms, rank, regions)))
     }
 
-    /// The slots if the first region checks at `first`.
+    /// Creates a region's schedule, given that the first region checks at `first_due_at`.
     pub(super) fn after(place: Place, first: Timestamp) -> Self {
         let interval_ms = place.1.max(TimeDelta::MILLISECOND);
         Self::new(
@@ -104,13 +108,13 @@ impl Slots {
         )
     }
 
-    /// When `slot` is due.
+    /// Returns the time at which `slot` is due.
     pub fn due(self, slot: i64) -> Timestamp {
         let first = self.first_due_ms.filter(|first| self.under_way(*first) == slot);
         first.unwrap_or(self.anchor_ms.saturating_add(self.interval_ms.saturating_mul(slot)))
     }
 
-    /// The first slot that is due after `time`.
+    /// Returns the first slot that is due after `time`.
     pub fn first_after(self, time: Timestamp) -> i64 {
         let slot = self.under_way(time);
         if self.due(slot) > time { slot } else { slot + 1 }
@@ -155,13 +159,15 @@ mod tests {
             let due = slots.iter().map(|slots| slots.due(slots.first_after(ts(now) + LEAD_MS)));
             let mut due: Vec<i64> = due.map(Timestamp::as_millis).collect();
             due.sort_unstable();
-            prop_assert!(ts(due[0]) <= ts(now) + LEAD_MS + APART_MS, "{due:?}");
+            prop_assert!(ts(due[0]) <= ts( now) + LEAD_MS + APART_MS, "{due:?}");
+
             due.push(due[0] + interval);
             let wanted = interval / i64::from(regions);
             for pair in due.windows(2) {
                 prop_assert!((pair[1] - pair[0] - wanted).abs() <= 1, "{due:?}");
             }
-            // A region that joins later gets the turn that was left for it.
+
+            // A region that joins later gets the offset that was reserved for it.
             let other = other % regions;
             for rank in 0..regions {
                 let held = (other, slots[other as usize]);

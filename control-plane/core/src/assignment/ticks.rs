@@ -1,12 +1,13 @@
-//! Lets a few checks begin together. Waking up costs an agent more than a check.
+//! Aligns checks to ticks so that several start together, because waking up costs an agent more
+//! than running a check.
 //!
-//! Anchors lie on ticks. A large organisation has shorter ticks, because many checks in one tick
-//! would delay each other and reach a target in a burst.
+//! Large organisations use shorter ticks, because too many checks in one tick would delay each
+//! other and hit a target in a burst.
 
 use super::Slots;
 use crate::time::{TimeDelta, Timestamp};
 
-/// The lengths of a tick, ms. Each divides a second, so later slots stay on their ticks.
+/// Available tick lengths. Each divides a second evenly, so that later slots stay aligned.
 const TICKS_MS: [TimeDelta; 5] = [
     TimeDelta::from_millis(50),
     TimeDelta::from_millis(25),
@@ -14,14 +15,14 @@ const TICKS_MS: [TimeDelta; 5] = [
     TimeDelta::from_millis(5),
     TimeDelta::from_millis(2),
 ];
-/// On average, a region begins at most this many checks in a tick.
+/// Limit on the average number of checks that a region starts per tick.
 const TICK_CHECKS: i64 = 8;
-/// An interval has at least this many ticks, so that the regions keep their turns.
+/// Minimum number of ticks per interval, so that regions remain staggered.
 const FEWEST_TICKS: i64 = 100;
 
 impl Slots {
-    /// The same slots from the next tick on, in an organisation of `monitor_count` monitors.
-    /// With a count of 0, they stay as they are.
+    /// Rounds the anchor up to the next tick, choosing the tick length from the organisation's
+    /// `monitor_count`. Has no effect if the count is 0.
     #[must_use]
     pub fn on_tick(self, monitor_count: usize) -> Self {
         let count = i64::try_from(monitor_count).unwrap_or(i64::MAX);

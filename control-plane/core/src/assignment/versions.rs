@@ -1,4 +1,4 @@
-//! Compares the versions of a fleet, for an upgrade that begins with a few agents.
+//! Compares agent versions across the fleet, to support canary upgrades.
 
 use super::{Agent, Current, Health, Monitor, Region};
 use crate::ids::MonitorId;
@@ -13,32 +13,34 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct VersionGroup {
     pub version: String,
-    /// Capabilities of today's agent that these lack.
+    /// Capabilities of the current agent release that this group lacks.
     pub lacks: Vec<&'static str>,
     pub agents: Vec<String>,
-    /// Monitors of their regions that need such a capability.
+    /// Monitors in the group's regions that require a missing capability.
     pub cannot_run: BTreeSet<MonitorId>,
-    /// Monitors that only these agents fail, while agents of another group pass.
+    /// Monitors that fail only on this group's agents and pass on another group's agents.
     pub fails_alone: BTreeSet<MonitorId>,
 }
 
-/// What is compared.
+/// The fleet state needed to compare agent versions.
 #[derive(Debug)]
 pub struct VersionInput<'a> {
     /// Enrolled agents that have connected, each with its version.
     pub agents: &'a [(String, Agent)],
     pub regions: &'a [Region],
     pub monitors: &'a [Monitor],
-    /// The assignments of failing monitors that have results, and whether each fails.
+    /// Assignments that have results for a failing monitor, each paired with whether that
+    /// assignment is failing.
     pub results: &'a [(Current, bool)],
 }
 
-/// The groups, the newest version first.
+/// Groups agents by version and missing capabilities, latest version first.
 pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
     let mut members: BTreeMap<(&str, Vec<&'static str>), Vec<&Agent>> = BTreeMap::new();
     for (version, agent) in input.agents {
         members.entry((version, lacks(agent))).or_default().push(agent);
     }
+
     let mut groups: Vec<VersionGroup> = (members.into_iter())
         .map(|((version, lacks), agents)| VersionGroup {
             version: version.to_owned(),
@@ -48,6 +50,7 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
             lacks,
         })
         .collect();
+
     groups.sort_by_cached_key(|group| {
         let numbers = group.version.split(['.', '-', '+']).map_while(|it| it.parse::<u64>().ok());
         (std::cmp::Reverse(numbers.collect::<Vec<_>>()), group.lacks.len())
@@ -55,7 +58,8 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
     groups
 }
 
-/// The right to ping depends on the host, and not on the version.
+/// Returns the capabilities that `agent` lacks. ICMP is excluded, because permission to ping
+/// depends on the host rather than the version.
 fn lacks(agent: &Agent) -> Vec<&'static str> {
     let kinds = Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Heartbeat | Kind::Icmp));
     let link = [ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY];
@@ -86,5 +90,9 @@ fn fails_alone(input: &VersionInput<'_>, agents: &[&Agent]) -> BTreeSet<MonitorI
         });
         results.map(|(held, _)| held.monitor_id).collect()
     };
-    &(&monitors(true, true) & &monitors(false, false)) - &monitors(false, true)
+
+    let failing_in_group = monitors(true, true);
+    let passing_elsewhere = monitors(false, false);
+    let failing_elsewhere = monitors(false, true);
+    &(&failing_in_group & &passing_elsewhere) - &failing_elsewhere
 }

@@ -1,4 +1,4 @@
-//! The trait that admits a type to the audit log.
+//! The trait for types that may be stored in the audit log.
 
 use crate::secrets::redact;
 use hyperverge_protocol::monitor::MonitorSpec;

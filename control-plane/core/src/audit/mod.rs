@@ -16,7 +16,7 @@ pub use field::Field;
 use serde_json::{Map, Value, json};
 use std::ops::Deref;
 
-/// Fields that people do not set.
+/// Fields that are set by the server rather than by users, and so are omitted from diffs.
 const OWN: [&str; 15] = [
     "id",
     "revision",
@@ -34,10 +34,10 @@ const OWN: [&str; 15] = [
     "failing_since",
     "failure",
 ];
-/// The size limit of a description, in bytes.
+/// Maximum size of a serialised diff.
 const BYTES: usize = 32_768;
 
-/// `[before, after]` by field. Null if there was or is no value.
+/// Maps each changed field to `[before, after]`, with `null` for a missing value.
 pub type Changes = Map<String, Value>;
 
 /// The changes that an audit entry stores. It dereferences to [`Changes`], but is read-only.
@@ -93,7 +93,7 @@ pub fn secret_change() -> Value {
     json!(["a secret", "another secret"])
 }
 
-/// The fields that differ. Those of an object are named as `policy.quorum`.
+/// Returns the fields that differ. Nested fields use dotted paths, such as `policy.quorum`.
 fn changes(before: &Value, after: &Value) -> Changes {
     let mut found = Changes::new();
     compare("", before, after, &mut found);
@@ -107,11 +107,13 @@ fn compare(at: &str, before: &Value, after: &Value, found: &mut Changes) {
     if before == after {
         return;
     }
+
     let none = Map::new();
     let (Some(old), Some(new)) = (fields(before, &none), fields(after, &none)) else {
         found.insert(at.to_owned(), json!([before, after]));
         return;
     };
+
     let names = old.keys().chain(new.keys().filter(|name| !old.contains_key(*name)));
     for name in names {
         if at.is_empty() && OWN.contains(&name.as_str()) {
@@ -123,12 +125,12 @@ fn compare(at: &str, before: &Value, after: &Value, found: &mut Changes) {
     }
 }
 
-/// The fields of an object. Null has none.
+/// Returns the fields of a JSON object, treating `null` as an empty object.
 fn fields<'a>(value: &'a Value, none: &'a Map<String, Value>) -> Option<&'a Map<String, Value>> {
     if value.is_null() { Some(none) } else { value.as_object() }
 }
 
-/// A cell of a table. A text that a spreadsheet would run as a formula stays text.
+/// Quotes `text` as a CSV cell, escaping anything that a spreadsheet would evaluate as a formula.
 pub fn cell(text: &str) -> String {
     let runs = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
     format!("\"{}{}\"", if runs { "'" } else { "" }, text.replace('"', "\"\""))

@@ -6,21 +6,21 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use serde::{Deserialize, Serialize};
 
-/// How two lists differ in one notification.
+/// How the proposed policy changes a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Difference {
-    /// People are notified either way.
+    /// Users are notified under both policies.
     Same,
-    /// People were notified and would not be, and nobody would miss it.
+    /// The proposed policy avoids an unnecessary notification.
     Saved,
-    /// People were not notified and would be.
+    /// Users are only notified under the proposed policy.
     New,
-    /// People were notified and would not be, although every region saw the failure or somebody
-    /// took care of it.
+    /// The proposed policy drops a notification for an outage that affected every region or that a
+    /// user acknowledged.
     Missed,
 }
 words!(
-    /// How a notification differs with the proposed policy.
+    /// How the proposed policy changes a notification.
     Difference,
     "difference",
     Same = "same",
@@ -29,25 +29,27 @@ words!(
     Missed = "missed"
 );
 
-/// A notification of either list, or of both.
+/// Compares an outage's notification under the proposed policy with the baseline. Either side may
+/// be absent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Compared {
     pub difference: Difference,
     /// The index of the outage in the proposed list.
     pub proposed: Option<usize>,
-    /// The index of the outage in the other list.
+    /// The index of the outage in the baseline list.
     pub other: Option<usize>,
     /// The start of the first failed check in either list.
     pub first_failed_at: Timestamp,
-    /// The time from there to the notification, ms.
+    /// Time from the first failed check to the notification under the proposed policy.
     pub proposed_delay_ms: Option<TimeDelta>,
     pub other_delay_ms: Option<TimeDelta>,
     pub why: String,
 }
 
-/// Compares the outages of both lists that have notifications, in order. An outage belongs to the
-/// first one of the other list that overlaps it and has no counterpart yet. An open outage never
-/// ends.
+/// Pairs up the notified outages in both lists, and returns the comparisons in chronological order.
+///
+/// Each baseline outage is paired with the first unmatched proposed outage that overlaps it. Open
+/// outages are treated as lasting indefinitely.
 pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
     let notified = |outages: &[Outage]| -> Vec<(usize, Timestamp)> {
         let paged = outages.iter().enumerate();
@@ -55,6 +57,7 @@ pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
     };
     let mut free = notified(proposed);
     let mut compared = Vec::new();
+
     for (index, notified_at) in notified(other) {
         let was = &other[index];
         let found = free.iter().position(|(new, _)| overlaps(&proposed[*new], was));
@@ -76,6 +79,7 @@ pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
             why,
         });
     }
+
     for (index, notified_at) in free {
         let outage = &proposed[index];
         let seen = other.iter().any(|was| overlaps(outage, was));
@@ -93,17 +97,19 @@ pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
             why: why.to_owned(),
         });
     }
+
     compared.sort_by_key(|line| line.first_failed_at);
     compared
 }
 
-/// Explains a notification that would not be sent.
+/// Classifies and explains a notification that the proposed policy would not send.
 fn lost(was: &Outage, proposed: &[Outage]) -> (Difference, String) {
     let covering = proposed.iter().find(|outage| overlaps(outage, was));
     if covering.is_some_and(|outage| outage.paged_at().is_some()) {
         let why = "it belongs to an outage that people know of";
         return (Difference::Saved, why.to_owned());
     }
+
     let stays = match covering {
         Some(_) => "the incident would stay below the quorum",
         None => "there would be no incident",

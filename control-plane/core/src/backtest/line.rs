@@ -1,4 +1,4 @@
-//! The incidents of a backtest, kept as the database would keep them.
+//! Tracks a backtest's incidents in memory, mirroring how the database stores them.
 
 use super::{Outage, Page};
 use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
@@ -11,33 +11,33 @@ use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The incidents of one monitor under one policy, one after the other.
+/// Simulates the sequence of incidents for one monitor under one policy.
 #[derive(Debug)]
 pub(super) struct Line {
     group_wait_ms: TimeDelta,
     name: String,
     labels: BTreeMap<String, String>,
-    /// When incidents opened or resolved.
+    /// The times at which incidents opened or resolved, used to detect flapping.
     turns: Vec<flap::Turn>,
-    /// The monitor flaps, so its incident does not resolve before this time.
+    /// The earliest time at which the incident may resolve, if the monitor is flapping.
     settle_until: Option<Timestamp>,
     verdict: Verdict,
     notify_after_ms: TimeDelta,
     /// When due notifications were last checked.
     looked_at: Timestamp,
-    /// The last open one follows the verdict.
+    /// All incidents so far. Verdict changes apply to the most recent open incident.
     incidents: Vec<Incident>,
 }
 
 #[derive(Debug)]
 struct Incident {
     open: Open,
-    /// Number of the newest event.
+    /// Sequence number of the latest timeline event.
     event: i64,
     waiting: Vec<Waiting>,
-    /// Its announcement waits for `notify_after`.
+    /// Whether the opening notification is being delayed by `notify_after`.
     is_suppressed: bool,
-    /// It fails everywhere, and a notification has said so.
+    /// Whether users have already been notified that the outage is global.
     is_known_global: bool,
     outage: Outage,
 }
@@ -61,23 +61,26 @@ impl Line {
         self.incidents.into_iter().map(|incident| incident.outage).collect()
     }
 
-    /// When a notification or a delayed resolution is due next. What still waits after it was due
-    /// waits for another verdict.
+    /// Returns when the next notification or delayed resolution is due.
+    ///
+    /// Overdue notifications are ignored, because they are waiting for the verdict to change.
     pub(super) fn next_due(&self) -> Option<Timestamp> {
         let waiting = self.incidents.iter().flat_map(|incident| &incident.waiting);
         let due = waiting.map(|intent| intent.due_at).chain(self.settle_until);
         due.filter(|at| *at > self.looked_at).min()
     }
 
-    /// Asks the planner what `evaluation` changes.
+    /// Runs the incident planner on `evaluation` and applies the resulting change.
     pub(super) fn decide(&mut self, spec: &MonitorSpec, evaluation: Evaluation, now: Timestamp) {
         if self.name != spec.name || self.labels != spec.labels {
             self.name.clone_from(&spec.name);
             self.labels.clone_from(&spec.labels);
         }
+
         let first_failing = evaluation.first_failing();
         self.verdict = evaluation.verdict;
         self.notify_after_ms = TimeDelta::from_millis(spec.policy.notify_after_ms());
+
         // A backtest compares policies, so it ignores incidents about missing data.
         let input = Input {
             open: self.running().map(|incident| incident.open.clone()),
@@ -87,6 +90,7 @@ impl Line {
         };
         let Plan { change, settle_until, turns } = plan(&input, now);
         (self.settle_until, self.turns) = (settle_until, turns);
+
         let Some(change) = change else { return };
         let is_over = change.kind() == EventKind::Resolved;
         self.apply(change, first_failing, now);
@@ -95,7 +99,7 @@ impl Line {
         }
     }
 
-    /// Ends the open incidents of a monitor that is not checked any more.
+    /// Closes all open incidents because the monitor is no longer being checked.
     pub(super) fn end(&mut self, ending: Ending, now: Timestamp) {
         while let Some(open) = self.running().map(|incident| incident.open.clone()) {
             let Some(change) = end(&self.name, &self.labels, &open, ending, now) else { return };
@@ -104,23 +108,26 @@ impl Line {
         }
     }
 
-    /// Sends what is due, as if there were no other monitor.
+    /// Sends the notifications that are due, without considering any other monitors.
     pub(super) fn settle(&mut self, now: Timestamp) {
         self.looked_at = now;
         let waits = |incident: &Incident| !incident.waiting.is_empty();
         if !self.incidents.iter().any(waits) {
             return;
         }
+
         let all = (0u128..).zip(&self.incidents).filter(|(_, incident)| waits(incident));
         let candidates = all.map(|(index, incident)| self.candidate(index, incident)).collect();
         let plan = paging::plan(&paging::Input { candidates, ..paging::Input::default() }, now);
         let at = |id: IncidentId| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
+
         for send in &plan.sends {
             let Some(incident) = self.incidents.get_mut(at(send.incident_id)) else { continue };
             incident.settled(|event| event == send.event_number || send.folded.contains(&event));
             incident.tell(send, now);
             incident.note(now);
         }
+
         for suppressed in &plan.suppressions {
             let Some(incident) = self.incidents.get_mut(at(suppressed.incident_id)) else {
                 continue;
@@ -132,6 +139,7 @@ impl Line {
                 incident.refresh();
             }
         }
+
         for fold in &plan.folds {
             let Some(incident) = self.incidents.get_mut(at(fold.incident_id)) else { continue };
             incident.settled(|event| fold.events.contains(&event));
@@ -212,11 +220,12 @@ impl Incident {
         }
     }
 
-    /// Applies a change as the database does.
+    /// Applies `change` in the same way as the database would.
     fn change(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
         self.open.flaps = change.flaps(self.open.flaps);
         let relapses = self.open.details.relapses;
         self.open.details = change.details().clone();
+
         let outage = &mut self.outage;
         outage.first_failed_at =
             first_failing.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
@@ -233,12 +242,14 @@ impl Incident {
         }
         outage.cause.clone_from(&change.cause);
         outage.summary = change.summary;
+
         (self.open.verdict, self.open.scope) = (change.verdict, change.scope);
         self.open.started_at = change.started_at;
         self.is_known_global &=
             change.verdict == Verdict::Down && self.open.details.relapses == relapses;
         self.open.cause = change.cause;
         self.open.regions = change.regions;
+
         self.note(now);
         if let Some(intent) = change.intent {
             self.waiting.push(Waiting {
@@ -252,14 +263,15 @@ impl Incident {
     }
 
     fn tell(&mut self, send: &Send, now: Timestamp) {
-        // A backtest compares only notifications of outages and of failure rates.
+        // Backtests only compare notifications about outages and failure rates.
         let is_news = match send.kind {
             NoticeKind::Resolved => send.opening_included || !self.outage.pages.is_empty(),
             _ if send.quiet => self.open.is_rate(),
             _ => !self.is_known_global,
         };
+
         if send.quiet {
-            // Without routes, nobody hears of a failure below the quorum.
+            // Backtests have no routes, so failures below the quorum notify nobody.
             self.open.stays_warning |= self.open.verdict == Verdict::Degraded;
         } else {
             self.open.phase = OutagePhase::Announced;
@@ -268,6 +280,7 @@ impl Incident {
         if !is_news {
             return;
         }
+
         self.outage.pages.push(Page {
             at: now,
             kind: send.kind,
@@ -277,7 +290,7 @@ impl Incident {
         });
     }
 
-    /// These events need no further notification.
+    /// Removes the pending notifications whose event number satisfies `is_handled`.
     fn settled(&mut self, is: impl Fn(i64) -> bool) {
         self.waiting.retain(|intent| !is(intent.event_number));
         self.refresh();

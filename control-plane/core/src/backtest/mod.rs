@@ -1,12 +1,12 @@
-//! Shows what another policy would have decided from the stored results.
+//! Replays stored results to show how a different alerting policy would have behaved.
 //!
-//! [`run`] sends a [`History`] through a policy, with the same [`Replay`], incident planner and
-//! notification planner as in real operation. It returns the outages with their notifications.
-//! [`compare()`] compares them with other outages: those of the present policy for the same
-//! results, or those that really happened.
+//! [`run`] evaluates a [`History`] under a policy, using the same [`Replay`], incident planner and
+//! notification planner as production, and returns the outages and their notifications.
+//! [`compare()`] matches these against a baseline: either a replay of the current policy, or the
+//! outages that actually occurred.
 //!
-//! Silences, maintenance windows, dependencies and groups are not part of a monitor's history, so
-//! they are ignored. [`unknowable`] says so in words.
+//! Silences, maintenance windows, dependencies and groups are ignored, because they aren't part of
+//! a monitor's history. [`list_caveats`] describes these limitations to the user.
 
 mod compare;
 mod line;
@@ -24,46 +24,48 @@ pub use compare::{Compared, Difference, compare};
 pub use report::{Question, Report, count, report};
 pub use unknown::{Read, unknowable};
 
-/// An incident, from a backtest or as it was stored.
+/// An incident, either simulated by a backtest or loaded from storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
-    /// When the incident opened, perhaps below the quorum.
+    /// When the incident opened, which may be before a quorum of regions was failing.
     pub opened_at: Timestamp,
-    /// `None`: still open at the end of the time asked for.
+    /// When the incident resolved, or `None` if it was still open at the end of the requested
+    /// range.
     pub resolved_at: Option<Timestamp>,
     /// The start of the first failed check in the failing regions.
     pub first_failed_at: Timestamp,
-    /// The worst verdict.
+    /// The worst verdict during the outage.
     pub verdict: Verdict,
-    /// The widest scope of the worst verdict.
+    /// The widest scope reached while the verdict was at its worst.
     pub scope: Scope,
     pub cause: Option<String>,
-    /// The regions that failed at any time, by name.
+    /// Names of the regions that failed at any point.
     pub regions: Vec<String>,
-    /// The newest summary.
+    /// The incident's latest summary.
     pub summary: String,
-    /// The notifications that people would get, or got.
+    /// The notifications that were sent, or would have been sent.
     pub pages: Vec<Page>,
-    /// Somebody acknowledged it. Only for incidents that really happened.
+    /// Whether a user acknowledged the incident. Always `false` for simulated incidents.
     pub acknowledged: bool,
 }
 
 impl Outage {
-    /// When people were first notified of its beginning.
+    /// Returns when users were first notified that the outage had started.
     pub fn paged_at(&self) -> Option<Timestamp> {
         self.pages.iter().find(|page| page.tells_the_beginning()).map(|page| page.at)
     }
 }
 
-/// A notification.
+/// A notification about an outage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
     pub at: Timestamp,
     pub kind: NoticeKind,
-    /// It was over before people were notified, so one notification reports both.
+    /// Whether this notification reports both the start and the resolution, because the outage
+    /// ended before users were notified.
     pub opening_included: bool,
     pub scope: Scope,
-    /// The regions that failed at that time.
+    /// The regions that were failing when the notification was sent.
     pub regions: Vec<String>,
 }
 
@@ -73,7 +75,7 @@ impl Page {
     }
 }
 
-/// Replays `history` until `until`, and returns the outages in order.
+/// Replays `history` up to `until`, and returns the outages in chronological order.
 pub fn run(
     history: &History,
     asked: ReplayPolicy<'_>,
@@ -82,6 +84,7 @@ pub fn run(
 ) -> Vec<Outage> {
     let mut replay = Replay::new(history, asked);
     let mut line = Line::new(group_wait_ms);
+
     loop {
         let due = line.next_due();
         let next = [replay.next_moment(), due].into_iter().flatten().min();
@@ -90,8 +93,9 @@ pub fn run(
         if let Some(ending) = replay.ending() {
             line.end(ending, now);
         }
+
         let vote = match due {
-            // A due notification needs the present verdict, changed or not.
+            // A due notification needs the current verdict, even if it hasn't changed.
             Some(at) if at <= now => replay.evaluation(),
             _ => replay.changed_evaluation(),
         };
@@ -102,7 +106,7 @@ pub fn run(
     }
 }
 
-/// The outages that were open at `from` or later, without earlier notifications.
+/// Removes the outages that resolved before `from`, and the notifications sent before `from`.
 pub fn within(outages: Vec<Outage>, from: Timestamp) -> Vec<Outage> {
     let there = |outage: &Outage| outage.resolved_at.is_none_or(|at| at >= from);
     let mut outages: Vec<Outage> = outages.into_iter().filter(there).collect();

@@ -1,4 +1,4 @@
-//! The result of a backtest.
+//! Runs a backtest and builds its report.
 
 use super::{Compared, Difference, Outage, Read, compare, run, unknowable, within};
 use crate::history::{History, ReplayPolicy};
@@ -6,15 +6,15 @@ use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 
-/// The input of a backtest.
+/// The parameters of a backtest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
-    /// The monitor with the policy and the regions that are proposed.
+    /// The monitor spec with the proposed policy and regions.
     pub proposed: MonitorSpec,
-    /// The monitor with its present policy.
+    /// The monitor spec with its current policy.
     pub present: MonitorSpec,
-    /// Outages and notifications count from here. The history begins earlier, so that streaks and
-    /// open incidents are known.
+    /// Start of the reported time range. The replay starts earlier, to pick up streaks and
+    /// incidents that were already in progress.
     pub from: Timestamp,
     pub until: Timestamp,
     pub group_wait_ms: TimeDelta,
@@ -23,22 +23,22 @@ pub struct Question {
 /// The result of a backtest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
-    /// One sentence.
+    /// One-sentence summary of the result.
     pub summary: String,
-    /// By the proposed policy.
+    /// Outages under the proposed policy.
     pub proposed: Vec<Outage>,
-    /// By the present policy, from the same results.
+    /// Outages under the current policy, replayed from the same results.
     pub present: Vec<Outage>,
-    /// What really happened.
+    /// Outages that actually occurred.
     pub sent: Vec<Outage>,
     pub against_sent: Vec<Compared>,
     pub against_present: Vec<Compared>,
     pub read: Read,
-    /// What the backtest cannot know, in sentences.
+    /// Human-readable limitations of the backtest.
     pub unknown: Vec<String>,
 }
 
-/// Runs the backtest. `sent` are the incidents that really happened.
+/// Runs the backtest and compares its result with the `actual` incidents.
 pub fn report(question: &Question, history: &History, sent: Vec<Outage>, read: Read) -> Report {
     let Question { proposed, present, from, until, group_wait_ms } = question;
     let line = |spec| within(run(history, ReplayPolicy::By(spec), *group_wait_ms, *until), *from);
@@ -57,7 +57,7 @@ pub fn report(question: &Question, history: &History, sent: Vec<Outage>, read: R
     }
 }
 
-/// How many notifications have this difference.
+/// Counts the comparisons that are classified as `difference`.
 pub fn count(compared: &[Compared], difference: Difference) -> usize {
     compared.iter().filter(|line| line.difference == difference).count()
 }

@@ -1,4 +1,4 @@
-//! Says what a backtest cannot know.
+//! Describes the limitations of a backtest.
 
 use crate::correlation::SlotReport;
 use crate::history::History;
@@ -7,23 +7,23 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// What a backtest has read.
+/// Statistics about the stored results that a backtest read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Read {
-    /// Results, including confirmation checks.
+    /// Total number of results, including confirmation checks.
     pub results: u64,
-    /// How many of them are confirmation checks.
+    /// Number of results from confirmation checks.
     #[serde(rename = "bursts")]
     pub confirmations: u64,
-    /// Ranges of slots that were missed.
+    /// Number of ranges of missed slots.
     pub missed_ranges: u64,
-    /// Results that are left out because their time is not known.
+    /// Number of results excluded because their time is unknown.
     pub undated: u64,
-    /// When the first of them arrived.
+    /// When the first result arrived.
     pub first_at: Option<Timestamp>,
 }
 
-/// Sentences for people, the most important first.
+/// Returns human-readable caveats about the backtest, most important first.
 pub fn unknowable(
     history: &History,
     read: &Read,
@@ -40,6 +40,7 @@ pub fn unknowable(
         }
         Some(_) => {}
     }
+
     let unseen = unseen_regions(history, proposed);
     if !unseen.is_empty() {
         said.push(format!(
@@ -47,6 +48,7 @@ pub fn unknowable(
             unseen.join(", ")
         ));
     }
+
     said.push(match read.confirmations {
         0 => "No confirmation checks were made. They might have detected outages sooner.".into(),
         checks => format!(
@@ -64,12 +66,12 @@ pub fn unknowable(
     said
 }
 
-/// How late the first result of a healthy monitor may be.
+/// Returns the longest expected wait for a healthy monitor's first result.
 fn first_within(spec: &MonitorSpec) -> TimeDelta {
     TimeDelta::from_std(spec.interval.0).saturating_mul(2)
 }
 
-/// The regions that `spec` names and that have no stored results.
+/// Returns the regions listed in `spec` that have no stored results.
 fn unseen_regions(history: &History, spec: &MonitorSpec) -> Vec<String> {
     let seen: BTreeSet<_> = history
         .arrivals

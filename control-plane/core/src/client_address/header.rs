@@ -1,22 +1,24 @@
-//! Reads `Forwarded` (RFC 7239) and `X-Forwarded-For` into hops, the client's end first.
+//! Parses `Forwarded` (RFC 7239) and `X-Forwarded-For` headers into hops, starting with the client.
 
 use super::Hop;
 use std::net::IpAddr;
 
-/// Hops of `X-Forwarded-For`: `192.0.2.1, 198.51.100.2:4711, 2001:db8::1`.
+/// Parses `X-Forwarded-For` values such as `192.0.2.1, 198.51.100.2:4711, 2001:db8::1`.
 pub(super) fn x_forwarded_for(lines: &[String]) -> Vec<Hop> {
     let entries = lines.iter().flat_map(|line| line.split(','));
     entries.map(str::trim).filter(|entry| !entry.is_empty()).map(node).collect()
 }
 
-/// Hops of `Forwarded`: `for=192.0.2.1;proto=https, for="[2001:db8::1]:4711"`.
+/// Parses `Forwarded` values such as `for=192.0.2.1;proto=https, for="[2001:db8::1]:4711"`.
 pub(super) fn forwarded(lines: &[String]) -> Vec<Hop> {
     let elements = lines.iter().flat_map(|line| split(line, ','));
     elements.map(str::trim).filter(|element| !element.is_empty()).map(client).collect()
 }
 
-/// The address in `for=`. One malformed pair makes the whole element unreadable. Otherwise a client
-/// could open a quote that hides what the proxy added.
+/// Returns the address in an element's `for=` parameter.
+///
+/// Any malformed pair invalidates the whole element, so that a client can't use an unclosed quote
+/// to hide the address appended by the proxy.
 fn client(element: &str) -> Hop {
     let mut client = None;
     for pair in split(element, ';').into_iter().map(str::trim).filter(|pair| !pair.is_empty()) {
@@ -29,7 +31,7 @@ fn client(element: &str) -> Hop {
     client
 }
 
-/// Splits at each separator outside quotes.
+/// Splits `text` at each `separator` that is not inside a quoted string.
 fn split(text: &str, separator: char) -> Vec<&str> {
     let (mut parts, mut from) = (Vec::new(), 0);
     let (mut quoted, mut escaped) = (false, false);
@@ -49,7 +51,7 @@ fn split(text: &str, separator: char) -> Vec<&str> {
     parts
 }
 
-/// A token as it is, or the content of a quoted string.
+/// Unescapes a quoted string. A bare token is returned unchanged.
 fn unquoted(value: &str) -> Option<String> {
     let Some(rest) = value.strip_prefix('"') else {
         return (!value.contains('"')).then(|| value.to_owned());
@@ -64,7 +66,8 @@ fn unquoted(value: &str) -> Option<String> {
     }
 }
 
-/// An address with or without a port: `192.0.2.1:80`, `[2001:db8::1]:80`, `2001:db8::1`.
+/// Parses an IP address with an optional port, such as `192.0.2.1:80`, `[2001:db8::1]:80` or
+/// `2001:db8::1`.
 fn node(text: &str) -> Hop {
     let address = match text.strip_prefix('[') {
         Some(rest) => {
@@ -80,7 +83,7 @@ fn node(text: &str) -> Hop {
     address.parse::<IpAddr>().ok().map(|address| address.to_canonical())
 }
 
-/// A number, or a name that hides it (`_a1`).
+/// Returns `true` if `text` is a port number or an obfuscated port such as `_a1`.
 fn is_port(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
 }

@@ -1,15 +1,15 @@
-//! Finds the client of a request that may have come through reverse proxies.
+//! Determines the client IP address of a request that may have passed through reverse proxies.
 //!
-//! | the request | the client |
+//! | Request | Client address |
 //! |---|---|
-//! | comes from a peer that is no trusted proxy | the peer; headers are ignored |
-//! | comes from a trusted proxy | the right-most address that is no trusted proxy |
-//! | names trusted proxies only | the left-most of them |
-//! | has no header, or the client is hidden or unreadable | the peer |
-//! | has both headers, and they name different clients | the peer |
+//! | The peer is not a trusted proxy | The peer (headers are ignored) |
+//! | The peer is a trusted proxy | The rightmost untrusted address |
+//! | Every hop is a trusted proxy | The leftmost address |
+//! | No header, or the client is obfuscated or malformed | The peer |
+//! | `Forwarded` and `X-Forwarded-For` disagree | The peer |
 //!
-//! The last rule is needed because most proxies write one header and pass the other one on as
-//! the client wrote it.
+//! The last rule prevents spoofing: most proxies set one of the headers and pass the other through
+//! from the client unchanged.
 
 mod header;
 mod network;
@@ -19,24 +19,27 @@ pub use network::Network;
 use hyperverge_protocol::egress::Cidr;
 use std::net::IpAddr;
 
-/// The address that a proxy reports. `None` if it is hidden or unreadable.
+/// An address reported by a proxy, or `None` if it is obfuscated or malformed.
 type Hop = Option<IpAddr>;
 
-/// The headers that name the client, line by line as they arrived.
+/// The values of a request's forwarding headers, with one entry per header line in the order
+/// received.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProxyHeaders {
-    /// `Forwarded` (RFC 7239).
+    /// Values of the `Forwarded` header (RFC 7239).
     pub forwarded: Vec<String>,
     pub x_forwarded_for: Vec<String>,
 }
 
-/// The address of the client behind `peer`, which is the other end of the connection.
+/// Returns the original client's address for a request received from `peer`, the connection's
+/// remote address.
 pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted: &[Cidr]) -> IpAddr {
     let peer = peer.to_canonical();
     let is_trusted = |address: IpAddr| trusted.iter().any(|network| network.contains(address));
     if !is_trusted(peer) {
         return peer;
     }
+
     let chains =
         [header::forwarded(&headers.forwarded), header::x_forwarded_for(&headers.x_forwarded_for)];
     let mut clients =
@@ -70,7 +73,7 @@ mod tests {
         lines.iter().map(|line| (*line).to_owned()).collect()
     }
 
-    /// The client of a request from `peer`, with 10.0.0.0/8 and fd00::/8 trusted.
+    /// Resolves the client address for a request from `peer`, trusting 10.0.0.0/8 and fd00::/8.
     fn seen(peer: &str, forwarded: &[&str], x_forwarded_for: &[&str]) -> String {
         let headers =
             ProxyHeaders { forwarded: lines(forwarded), x_forwarded_for: lines(x_forwarded_for) };

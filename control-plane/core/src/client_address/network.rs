@@ -1,9 +1,9 @@
-//! The network that one client can choose its addresses from.
+//! Identifies a client by the block of IP addresses that it controls.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
 
-/// One IPv4 address, or the /64 of an IPv6 address.
+/// A single IPv4 address, or the /64 prefix of an IPv6 address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Network(IpAddr);
 

@@ -1,11 +1,11 @@
-//! Decides which regions of a monitor count for its quorum.
+//! Decides which of a monitor's regions count towards its quorum.
 //!
-//! | region | vote |
+//! | Region | Votes |
 //! |---|---|
-//! | it has checked this target before, even if it is offline or cannot do so now | yes |
-//! | it got the monitor with the first regions, and its first check is still to come | yes |
-//! | it has never been able to check this target | no |
-//! | all its agents are revoked | no |
+//! | Has checked the target before, even if now offline or unable to | Yes |
+//! | Was among the first regions assigned, and its first check is pending | Yes |
+//! | Has never been able to check the target | No |
+//! | Has only revoked agents | No |
 
 use super::TOKEN_SERVER;
 use super::is_inconclusive;
@@ -13,7 +13,7 @@ use crate::time::Timestamp;
 use crate::words::words;
 use hyperverge_protocol::outcome::Outcome;
 
-/// Why a region has no vote.
+/// The reason why a region is excluded from the quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NoVote {
     NeverAble,
@@ -23,7 +23,7 @@ pub enum NoVote {
 words!(NoVote, "reason for no vote", NeverAble = "never_able", Revoked = "revoked");
 
 impl NoVote {
-    /// The reason as a sentence.
+    /// Returns a human-readable explanation.
     pub fn sentence(self) -> &'static str {
         match self {
             Self::NeverAble => "It has never been able to check this target.",
@@ -32,19 +32,20 @@ impl NoVote {
     }
 }
 
-/// What is known about a region and the present target of a monitor.
+/// Evidence of whether a region is able to check a monitor's current target.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Ability {
-    /// When its first check of the target started that succeeded or failed.
+    /// Start time of the region's first conclusive check of the target, whether it passed or
+    /// failed.
     pub able_at: Option<Timestamp>,
-    /// An agent refused the check, because its host forbids it or it cannot make it.
+    /// Whether an agent rejected the check as unsupported or forbidden by its host's policy.
     pub has_refused: bool,
-    /// When its present assignment began.
+    /// When the region's current assignment started.
     pub assigned_at: Option<Timestamp>,
     pub is_revoked: bool,
 }
 
-/// For each of a monitor's regions, why it has no vote.
+/// Returns the reason why each region is excluded from the quorum, or `None` for regions that vote.
 pub fn without_vote(regions: &[Ability]) -> Vec<Option<NoVote>> {
     let first_check = regions.iter().filter_map(|region| region.able_at).min();
     let decide = |region: &Ability| {
@@ -59,8 +60,10 @@ pub fn without_vote(regions: &[Ability]) -> Vec<Option<NoVote>> {
     regions.iter().map(decide).collect()
 }
 
-/// What a check shows about its region. `Some(true)`: it can check the target. `Some(false)`: it
-/// refuses to. `None`: the agent has passing trouble.
+/// Infers from a result whether the region can check the target.
+///
+/// Returns `Some(false)` if the agent rejected the check, and `None` if the agent had a transient
+/// problem.
 pub fn shows_ability(outcome: Outcome, reason: Option<&str>) -> Option<bool> {
     match (outcome, reason) {
         (_, Some("agent_fault" | "policy_rate" | TOKEN_SERVER)) => None,

@@ -1,79 +1,82 @@
-//! Decides whether a first failure requests confirmation checks from every region.
+//! Decides whether a first failure triggers confirmation checks in every region.
 //!
-//! A confirmation is one round of such checks. With it, an outage is detected within `fail_after`
-//! checks instead of several intervals, and a short failure of one region is recognised as one.
+//! A *confirmation* is one round of these checks. It detects an outage in the time that
+//! `fail_after` checks take, rather than several intervals, and tells outages apart from brief
+//! failures in one region.
 //!
-//! Confirmations load the target and the agents, so their number is limited. An agent with a broken
-//! network sees every target fail at once, and a failing shared upstream affects thousands of
-//! monitors. Above the limits, the scheduled checks confirm a failure. The limits count stored
-//! confirmations, so that replicas share them.
+//! Confirmations add load to targets and agents, so they are rate limited: an agent with a broken
+//! network sees every target fail at once, and a shared upstream can take down thousands of
+//! monitors. Once a limit is reached, failures are confirmed by scheduled checks instead. The
+//! limits count confirmations in the database, so they are shared between replicas.
 //!
-//! Each streak gets one confirmation. A refusal may be temporary (a limit, another recent
-//! confirmation), so a streak without a confirmation requests one again with its next failures.
+//! Each failure streak gets one confirmation. If it is skipped for a temporary reason, such as a
+//! rate limit or another recent confirmation, later failures in the streak request it again.
 
 use super::{Evaluation, RegionState, Verdict};
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// The time over which the limits count, ms.
+/// The window over which confirmations are rate limited.
 pub const WINDOW_MS: TimeDelta = TimeDelta::from_mins(1);
-/// Confirmations in a window that the failures of one agent may request. A dozen show whether the
-/// agent or its targets are at fault.
+/// Maximum number of confirmations per window triggered by one agent's failures. A dozen is enough
+/// to show whether the problem lies with the agent or its targets.
 pub const PER_ORIGIN: u32 = 12;
-/// Confirmations in a window against one host.
+/// Maximum number of confirmations per window for one target host.
 pub const PER_HOST: u32 = 6;
-/// Confirmations in a window of one organisation.
+/// Maximum number of confirmations per window for one organisation.
 pub const PER_ORGANISATION: u32 = 240;
-/// The shortest time between two confirmations of one monitor, ms. Otherwise a flapping region
-/// would cause constant checks of its target.
+/// Minimum time between a monitor's confirmations, so that a flapping region doesn't cause the
+/// target to be checked constantly.
 pub const REST_MS: TimeDelta = TimeDelta::from_secs(30);
-/// How long after a streak began its failures may request a confirmation, ms. An earlier
-/// confirmation may block it for most of this time: while it runs, and for [`REST_MS`].
+/// How long after a streak starts its failures may still request a confirmation.
+///
+/// This allows for an earlier confirmation, which blocks new requests while it runs and during
+/// [`COOLDOWN_MS`].
 pub const ASK_AGAIN_MS: TimeDelta = TimeDelta::from_secs(90);
 
-/// The shortest time between two rounds that ask again (`crate::evaluation::plan_recheck`), ms.
+/// Minimum time between rechecks (see `crate::evaluation::plan_recheck`).
 pub const RECHECK_MS: TimeDelta = TimeDelta::from_secs(10);
-/// Such a round is stored with this in place of the agent whose failure requested it.
+/// The origin stored for a recheck, in place of the ID of a triggering agent.
 pub const RECHECK_ORIGIN: &str = "recheck";
 
-/// The input for a region whose streak of failures begins.
+/// The state needed to decide whether to confirm a region's new failure streak.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
-    /// The monitor's `policy.confirm`.
+    /// Whether the monitor enables confirmation checks (`policy.confirm`).
     pub confirm: bool,
     pub fail_after: u32,
     pub timeout_ms: TimeDelta,
     /// The evaluation that includes this failure.
     pub evaluation: Evaluation,
-    /// Whether the agent that failed is distrusted.
+    /// Whether the agent that reported the failure is distrusted.
     #[serde(rename = "discredited")]
     pub distrusted: bool,
-    /// This monitor's newest confirmation.
+    /// The monitor's most recent confirmation.
     pub last: Option<Last>,
     /// When the first failure of the streak started.
     pub streak_began: Timestamp,
     pub recent: Recent,
 }
 
-/// A monitor's newest confirmation.
+/// A monitor's most recent confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Last {
     pub asked_at: Timestamp,
     pub active: bool,
 }
 
-/// Confirmations requested within the last [`WINDOW_MS`].
+/// The number of confirmations requested within the last [`RATE_LIMIT_WINDOW_MS`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recent {
-    /// Requested by failures of this agent.
+    /// Confirmations triggered by this agent's failures.
     pub of_origin: u32,
-    /// Against this monitor's host.
+    /// Confirmations that targeted this monitor's host.
     pub of_host: u32,
     pub of_organisation: u32,
 }
 
 impl Recent {
-    /// The first limit that refuses a confirmation.
+    /// Returns the first rate limit that has been reached, if any.
     pub fn reached_limit(self) -> Option<SkipReason> {
         let limits = [
             (self.of_origin >= PER_ORIGIN, SkipReason::OriginCap),
@@ -83,7 +86,8 @@ impl Recent {
         limits.into_iter().find_map(|(is_reached, limit)| is_reached.then_some(limit))
     }
 
-    /// A third of each limit is left for first failures.
+    /// Returns `true` if there is budget for a recheck. A third of each limit is reserved for first
+    /// failures.
     pub fn allows_recheck(self) -> bool {
         self.of_host < PER_HOST * 2 / 3 && self.of_organisation < PER_ORGANISATION * 2 / 3
     }
@@ -95,12 +99,13 @@ impl Recent {
 pub enum Decision {
     /// Request confirmation checks from every region that has an agent.
     Ask {
-        /// An agent stops after this many failures in a row, or after one success.
+        /// Agents stop after this many consecutive failures, or after the first success.
         failures: u32,
-        /// From then on, agents do not start the confirmation and nobody waits for answers, ms.
+        /// Deadline after which agents no longer start the confirmation and its results are no
+        /// longer awaited.
         expires_at: Timestamp,
     },
-    /// Request nothing. The scheduled checks continue.
+    /// Don't request a confirmation. Scheduled checks continue as normal.
     #[serde(rename = "keep")]
     Skip(SkipReason),
 }
@@ -115,16 +120,16 @@ pub enum SkipReason {
     NotWanted,
     /// The verdict is already down, so there is nothing to confirm.
     AlreadyDown,
-    /// Every region is already down, or there is none.
+    /// Every region is already down, or the monitor has no regions.
     NothingToAsk,
-    /// The agent that failed is distrusted.
+    /// The agent that reported the failure is distrusted.
     #[serde(rename = "discredited")]
     Distrusted,
-    /// The streak has had its confirmation.
+    /// A confirmation was already requested for this streak.
     Asked,
     /// A confirmation of this monitor is still running.
     Active,
-    /// The last confirmation was less than [`REST_MS`] ago.
+    /// The last confirmation was requested less than [`COOLDOWN_MS`] ago.
     Rested,
     OriginCap,
     HostCap,
@@ -134,7 +139,7 @@ pub enum SkipReason {
 }
 
 impl SkipReason {
-    /// The word in metrics and explanations.
+    /// Returns the identifier used in metrics and explanations.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::NotWanted => "not_wanted",
@@ -151,14 +156,14 @@ impl SkipReason {
         }
     }
 
-    /// Whether it is worth an explanation. The others follow from the policy, the verdict or the
-    /// confirmation itself.
+    /// Returns `true` if the reason should be explained to users, because it isn't evident from the
+    /// policy, the verdict or an existing confirmation.
     pub fn is_news(self) -> bool {
         !matches!(self, Self::NotWanted | Self::AlreadyDown | Self::NothingToAsk | Self::Asked)
     }
 }
 
-/// Explains the word of a [`SkipReason`] in a clause.
+/// Converts the string form of a [`SkipReason`] to a human-readable clause.
 pub fn why_not_asked(reason: &str) -> String {
     let seconds = REST_MS.as_secs();
     match reason {
@@ -177,14 +182,16 @@ pub fn why_not_asked(reason: &str) -> String {
     }
 }
 
-/// Whether a failed scheduled check at `at` may request a confirmation. It is one of `failures` in
-/// a row since `began`. Later failures may, too, because the refusal of the first may have been
-/// temporary.
+/// Returns `true` if a scheduled check that failed at `failed_at` may request a confirmation, given
+/// a streak of `failures` since `streak_started_at`.
+///
+/// Failures after the first also qualify, because the first request may have been skipped for a
+/// temporary reason.
 pub fn may_ask(failures: u32, fail_after: u32, began: Timestamp, at: Timestamp) -> bool {
     failures <= fail_after.max(2) || at - began <= ASK_AGAIN_MS
 }
 
-/// Decides at `now` about a region whose streak of failures began.
+/// Decides whether to request a confirmation for a region's new failure streak.
 pub fn ask(input: &Input, now: Timestamp) -> Decision {
     match kept(input, now) {
         Some(kept) => Decision::Skip(kept),
@@ -198,12 +205,13 @@ pub fn ask(input: &Input, now: Timestamp) -> Decision {
 fn kept(input: &Input, now: Timestamp) -> Option<SkipReason> {
     let evaluation = &input.evaluation;
     let seats = evaluation.regions.len();
-    // A failure rate may have become a whole outage.
+    // Keep confirming while there is a failure rate, because it may have turned into a full outage.
     let undecided = evaluation.of(RegionState::Down).count() < seats || evaluation.is_rate();
     let is_down = evaluation.verdict == Verdict::Down && !evaluation.is_rate();
-    // A confirmation in the future was requested before the clock was set back.
+    // Ignore request times in the future, which mean that the clock has moved backwards.
     let rests = |last: &Last| (TimeDelta::ZERO..REST_MS).contains(&(now - last.asked_at));
     let asked = |last: Last| (input.streak_began..=now).contains(&last.asked_at);
+
     let rules = [
         (!input.confirm, SkipReason::NotWanted),
         (is_down, SkipReason::AlreadyDown),
@@ -219,7 +227,7 @@ fn kept(input: &Input, now: Timestamp) -> Option<SkipReason> {
         .or(input.recent.reached_limit())
 }
 
-/// Whether a round may ask again at `now`.
+/// Returns `true` if a recheck may start at `now`.
 pub fn may_recheck(last: Option<Last>, recent: Recent, now: Timestamp) -> bool {
     let is_busy = |last: Last| {
         last.active || (TimeDelta::ZERO..RECHECK_MS / 2).contains(&(now - last.asked_at))
@@ -227,8 +235,8 @@ pub fn may_recheck(last: Option<Last>, recent: Recent, now: Timestamp) -> bool {
     !last.is_some_and(is_busy) && recent.allows_recheck()
 }
 
-/// How long a confirmation may take, ms: its checks with a second between them, one check that was
-/// already running, and the transmission.
+/// Returns the maximum duration of a confirmation. This allows for its checks with a second between
+/// each, one check that is already running, and network delays.
 pub fn lasts_ms(failures: u32, timeout_ms: TimeDelta) -> TimeDelta {
     let checks = i64::from(failures).saturating_add(1);
     timeout_ms
@@ -298,6 +306,7 @@ mod tests {
                 Decision::Ask { .. } => None,
             }
         };
+
         assert_eq!(kept(|i| i.confirm = false), Some(SkipReason::NotWanted));
         assert_eq!(kept(|i| i.distrusted = true), Some(SkipReason::Distrusted));
         let last = |asked_at, active| Some(Last { asked_at, active });
@@ -309,6 +318,7 @@ mod tests {
             kept(|i| i.last = Some(Last { asked_at: ts(50_000), active: false })),
             Some(SkipReason::Asked)
         );
+
         let mut recent = input(&[Up, Up]);
         recent.streak_began = ts(80_000);
         recent.last = last(ts(70_001), false);
@@ -319,6 +329,7 @@ mod tests {
         }
         recent.last = last(ts(70_000), false);
         assert!(matches!(ask(&recent, ts(100_000)), Decision::Ask { .. }));
+
         assert_eq!(kept(|i| i.recent.of_origin = PER_ORIGIN), Some(SkipReason::OriginCap));
         assert_eq!(kept(|i| i.recent.of_host = PER_HOST), Some(SkipReason::HostCap));
         assert_eq!(
@@ -328,16 +339,18 @@ mod tests {
         assert_eq!(ask(&input(&[Down, Down, Up]), ts(0)), Decision::Skip(SkipReason::AlreadyDown));
         assert_eq!(ask(&input(&[]), ts(0)), Decision::Skip(SkipReason::NothingToAsk));
     }
+
     #[test]
     fn a_streak_that_was_refused_asks_again_until_it_was_asked_about() {
         use RegionState::Up;
-        // A short failure requested a confirmation just before the outage began.
+        // A brief failure triggered a confirmation just before the outage started.
         let mut outage = input(&[Up, Up, Up]);
         outage.last = Some(Last { asked_at: ts(90_000), active: false });
         outage.streak_began = ts(100_000);
         assert_eq!(ask(&outage, ts(101_000)), Decision::Skip(SkipReason::Rested));
         assert!(may_ask(3, 2, ts(100_000), ts(120_000)));
         assert!(matches!(ask(&outage, ts(120_000)), Decision::Ask { .. }));
+
         outage.last = Some(Last { asked_at: ts(120_000), active: false });
         assert_eq!(ask(&outage, ts(160_000)), Decision::Skip(SkipReason::Asked));
         assert!(may_ask(2, 2, ts(100_000), ts(400_000)), "with a long interval the next one");

@@ -1,27 +1,27 @@
-//! Remembers which checks of a confirmation were counted.
+//! Tracks which checks of a confirmation round have been counted.
 //!
-//! Two checks of a confirmation may run at the same time, and batches may arrive in another order.
-//! So a check may arrive after one with a higher index.
+//! Checks can arrive out of index order, because they may run concurrently and their batches may be
+//! reordered.
 
 use crate::ids::ConfirmationId;
 use serde::{Deserialize, Serialize};
 
-/// One check of a confirmation.
+/// Identifies one check within a confirmation round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationMark {
     pub id: ConfirmationId,
-    /// The first check has the index 1.
+    /// Position of the check in the round, starting at 1.
     pub index: u32,
 }
 
-/// The checks of one confirmation that were counted.
+/// A sliding window that deduplicates the checks of one confirmation round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmationMarks {
     pub id: ConfirmationId,
     /// The highest index that was counted.
     pub index: u32,
-    /// Bit k is set if the check `index - k` was counted. Checks below the last bit count as
-    /// counted.
+    /// Bit `k` is set if check `highest_index - k` was counted. Checks that fall outside the window
+    /// are assumed to have been counted.
     pub below: u64,
 }
 
@@ -30,7 +30,7 @@ impl ConfirmationMarks {
         Self { id: mark.id, index: mark.index, below: 1 }
     }
 
-    /// Whether `mark` was counted.
+    /// Returns `true` if `check` has already been counted.
     pub(super) fn holds(self, mark: ConfirmationMark) -> bool {
         let below = self.index.checked_sub(mark.index).filter(|_| self.id == mark.id);
         below.is_some_and(|below| self.below.checked_shr(below).is_none_or(|bits| bits & 1 == 1))
@@ -49,15 +49,14 @@ impl ConfirmationMarks {
         }
     }
 
-    /// Adds the newest check that was counted. A check of another confirmation replaces the marks.
+    /// Records the latest counted check. A check from a different round resets the window.
     pub(super) fn newest(known: Option<Self>, mark: Option<ConfirmationMark>) -> Option<Self> {
         let Some(mark) = mark else { return known };
         let same = known.filter(|known| known.id == mark.id);
         Some(same.map_or_else(|| Self::one(mark), |known| known.with(mark)))
     }
 
-    /// Adds a check that started before the newest counted one. A check of an older confirmation
-    /// changes nothing.
+    /// Records a check that arrived out of order. Checks from an older round are ignored.
     pub(super) fn overtaken(known: Option<Self>, mark: Option<ConfirmationMark>) -> Option<Self> {
         let Some(mark) = mark else { return known };
         Some(known.map_or_else(

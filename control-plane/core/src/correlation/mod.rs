@@ -1,14 +1,15 @@
-//! Step 5: turns single results into a verdict.
+//! Combines individual check results into a verdict (step 5).
 //!
-//! 1. [`StreakCounter`] counts the results of one monitor in one region into a [`StateRow`]. A
-//!    region that is steadily up has no row.
-//! 2. [`view()`] derives the region's present state from its assignment, its agent's progress and
-//!    the row. A region without data is `unknown`, never up or down.
-//! 3. [`confirmation`] decides whether a first failure requests confirmation checks from every region.
-//! 4. [`evaluate`] compares the failing regions with the quorum.
+//! 1. [`StreakCounter`] folds a monitor's results from one region into a [`StateRow`]. A region
+//!    that is steadily up has no row.
+//! 2. [`view()`] derives the region's current state from that row, its assignment and its agent's
+//!    progress. A region without data is `unknown`, never up or down.
+//! 3. [`confirmation`] decides whether a first failure triggers confirmation checks in every
+//!    region.
+//! 4. [`evaluate`] compares the number of failing regions with the quorum.
 //!
-//! The quorum counts all regions that have a vote ([`without_vote`]), also those without data.
-//! Therefore a faulty agent never makes a quorum easier to reach.
+//! The quorum is based on all voting regions (see [`vote_exclusions`]), including those without
+//! data, so a faulty agent never makes it easier to reach.
 
 mod ballot;
 pub mod confirmation;
@@ -40,7 +41,7 @@ pub enum RegionState {
     Up,
     Degraded,
     Down,
-    /// There is no data, or the results say nothing about the target.
+    /// There is no data, or the results are inconclusive.
     Unknown,
 }
 words!(
@@ -53,17 +54,18 @@ words!(
     Unknown = "unknown"
 );
 
-/// The state of one monitor over all its regions.
+/// The overall state of a monitor across all of its regions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
     Up,
     Degraded,
     Down,
-    /// Too few regions have data to decide. Resolves no incident, and opens one only if it lasts.
+    /// Too few regions have data to decide. This verdict never resolves an incident, and only opens
+    /// an incident if it persists.
     Unknown,
 }
 words!(
-    /// The state of a monitor over all its regions.
+    /// The overall state of a monitor across all of its regions.
     Verdict,
     "verdict",
     Up = "up",
@@ -73,7 +75,7 @@ words!(
 );
 
 impl Verdict {
-    /// How bad it is: 0 if nothing is known to fail.
+    /// Ranks the verdict by severity, where 0 means that there is no known failure.
     pub fn gravity(self) -> u8 {
         match self {
             Self::Up | Self::Unknown => 0,
@@ -83,18 +85,18 @@ impl Verdict {
     }
 }
 
-/// How many regions fail.
+/// How widespread a failure is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum Scope {
-    /// Fewer regions than a quorum.
+    /// Fewer regions are failing than the quorum requires.
     Local,
-    /// A quorum, while at least one region is up.
+    /// A quorum of regions is failing, but at least one region is up.
     Regional,
-    /// Every region that has data.
+    /// Every region with data is failing.
     Global,
 }
 words!(
-    /// `local`: fewer regions fail than the quorum. `regional`: at least the quorum. `global`: every region with data.
+    /// How many regions are failing: `local` (fewer than the quorum), `regional` (at least the quorum) or `global` (every region with data).
     Scope,
     "scope",
     Local = "local",
@@ -102,19 +104,19 @@ words!(
     Global = "global"
 );
 
-/// A monitor's policy, as numbers.
+/// The thresholds at which a region changes state, taken from the monitor's policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Thresholds {
-    /// Failures in a row before a region is down; 1 or more.
+    /// Number of consecutive failures that mark a region as down. At least 1.
     pub fail_after: u32,
-    /// Successes in a row before it is up again; 1 or more.
+    /// Number of consecutive successes required to recover. At least 1.
     pub recover_after: u32,
-    /// An older observation says nothing about the present state.
+    /// Age after which an observation no longer reflects the current state.
     pub stale_after_ms: TimeDelta,
 }
 
 impl Thresholds {
-    /// The thresholds of `spec`.
+    /// Reads the thresholds from a monitor spec.
     pub fn of(spec: &MonitorSpec) -> Self {
         Self {
             fail_after: spec.policy.fail_after.max(1),

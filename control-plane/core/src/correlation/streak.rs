@@ -1,30 +1,31 @@
-//! Counts successes and failures in a row of one monitor in one region, and derives its state.
+//! Derives a monitor's state in one region from its consecutive successes and failures.
 //!
-//! A region that is steadily up has no row, so steady success costs nothing. A row appears with the
-//! first result that is not a plain success. It is deleted with the plain success after the region
-//! is up again. In between, it keeps the streak across agents, processes and restarts.
+//! A region that is steadily up has no row, so healthy monitors cost nothing to track. The row is
+//! created by the first result that isn't a plain success, and deleted by the first plain success
+//! after the region has recovered. In between, it preserves the streak across agents, processes and
+//! restarts.
 //!
-//! Two counters hold three kinds of streaks. At most one counter is above 0:
+//! Two counters track three kinds of streak, and at most one counter is non-zero:
 //!
-//! - `failures` counts failures or inconclusive observations; `reason` says which. Failures make
-//!   the region down, inconclusive observations make it unknown.
-//! - `successes` counts towards leaving down (any success) or degraded (plain successes). In an up
-//!   region it counts degraded successes in a row.
+//! - `failures` counts either failed or inconclusive checks, as indicated by `reason`. Failed
+//!   checks lead to `down`, and inconclusive checks to `unknown`.
+//! - `successes` counts towards recovery from `down` (any success) or `degraded` (plain successes
+//!   only). While the region is up, it counts consecutive degraded results.
 //!
-//! The order of observations is that of their start. Checks of one monitor may run at the same
-//! time, such as a confirmation check beside one that hangs, and may end in another order. A late
-//! report joins the streak that it belongs to, see [`StreakCounter::step`].
+//! Checks are ordered by start time. They can overlap and finish out of order, for example when a
+//! confirmation check runs while a scheduled check hangs. See [`StreakCounter::record`] for how a
+//! late report is added to the right streak.
 
 use super::{ConfirmationMark, ConfirmationMarks, DISTRUSTED, RegionState, Thresholds};
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::failure::{FailureDetails};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
-/// Observations older than this never change a state, ms.
+/// Reports older than this never change a region's state.
 pub const HISTORY_AFTER_MS: TimeDelta = TimeDelta::from_mins(10);
-/// An observation further in the future comes from before the clock was set back, ms. The clock
-/// error of an agent is smaller.
+/// Upper bound on an agent's clock error. An observation further in the future than this means that
+/// the clock has moved backwards.
 const AHEAD_MS: TimeDelta = TimeDelta::from_secs(10);
 
 /// The stored state of a region that is not steadily up.
@@ -32,22 +33,21 @@ const AHEAD_MS: TimeDelta = TimeDelta::from_secs(10);
 pub struct StateRow {
     pub revision: i64,
     pub state: RegionState,
-    /// Start of the first observation of the streak that led to `state`. `None`: before the stored
-    /// data begins.
+    /// When the streak that led to `state` started, or `None` if that predates the stored data.
     pub since: Option<Timestamp>,
     pub failures: u32,
     pub successes: u32,
     pub streak_began: Option<Timestamp>,
     pub newest_slot: i64,
-    /// Start of the newest counted observation, conclusive or not.
+    /// Start time of the latest counted check, even if it was inconclusive.
     pub newest_at: Option<Timestamp>,
-    /// Start of the newest observation that broke a streak, such as a success after failures.
-    /// Observations that started before it belong to no streak.
+    /// Start time of the latest check that broke a streak, such as a success after failures. Checks
+    /// that started earlier can no longer join a streak.
     pub broken_at: Option<Timestamp>,
-    /// The counted checks of the newest confirmation.
+    /// The checks already counted from the latest confirmation round.
     #[serde(rename = "burst")]
     pub confirmation: Option<ConfirmationMarks>,
-    /// Start of the newest conclusive observation.
+    /// Start time of the latest conclusive check.
     pub observed_at: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
@@ -57,14 +57,14 @@ pub struct StateRow {
 }
 
 impl StateRow {
-    /// Resets the state when a distrusted agent is trusted again. Only the place in the order
-    /// stays, and the next check decides the state.
+    /// Resets the state when a distrusted agent regains trust, so that the next check decides it.
+    /// Only the fields that order reports are kept.
     #[must_use]
     pub fn without_votes(self) -> Self {
         Self { reason: Some(DISTRUSTED.to_owned()), broken_at: self.newest_at, ..self.unknown() }
     }
 
-    /// Resets the state to unknown, and keeps the place in the order.
+    /// Resets the state to unknown, keeping the fields that order reports.
     fn unknown(self) -> Self {
         Self {
             state: RegionState::Unknown,
@@ -80,13 +80,14 @@ impl StateRow {
         }
     }
 
-    /// Ends the present streak.
+    /// Ends the current streak.
     fn break_streak(&mut self) {
         (self.failures, self.successes, self.streak_began) = (0, 0, None);
         self.broken_at = self.newest_at;
     }
 
-    /// The state that the counted failures lead to. `None` without failures.
+    /// Returns the state that the current failure streak leads to, or `None` if there are no
+    /// failures.
     fn counts(&self) -> Option<RegionState> {
         let no_vote = self.reason.as_deref().is_some_and(is_inconclusive);
         let leads_to = if no_vote { RegionState::Unknown } else { RegionState::Down };
@@ -97,9 +98,9 @@ impl StateRow {
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckReport {
-    /// For a confirmation check, the newest slot that was due when it started.
+    /// The check's slot. A confirmation check uses the latest slot that was due when it started.
     pub slot: i64,
-    /// `None` for a scheduled check.
+    /// The check's position in its confirmation round, or `None` for a scheduled check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "burst")]
     pub confirmation: Option<ConfirmationMark>,
@@ -115,7 +116,7 @@ pub struct CheckReport {
 /// A report about one monitor in one region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SlotReport {
-    /// Recorded histories use this name.
+    /// A completed check. Serialised as `Sight` for compatibility with recorded histories.
     #[serde(rename = "Sight")]
     Check(CheckReport),
     /// Slots that were due but not checked, with the reason.
@@ -123,7 +124,7 @@ pub enum SlotReport {
 }
 
 impl SlotReport {
-    /// The slot it is about, or the last of them.
+    /// Returns the check's slot, or the last slot of a missed range.
     pub fn slot(&self) -> i64 {
         match self {
             Self::Check(check) => check.slot,
@@ -131,8 +132,10 @@ impl SlotReport {
         }
     }
 
-    /// Reports are counted in this order. A scheduled check starts some time after its slot was
-    /// due, and a confirmation check may start in between.
+    /// Returns the key by which reports are ordered for counting.
+    ///
+    /// The key includes the start time, because a confirmation check may start between a slot
+    /// becoming due and its scheduled check starting.
     pub fn order(&self) -> (i64, Timestamp) {
         match self {
             Self::Check(check) => (check.slot, check.started_at),
@@ -140,18 +143,19 @@ impl SlotReport {
         }
     }
 
-    /// Whether it is the success of a scheduled check. That changes nothing in a steady monitor.
+    /// Returns `true` for a successful scheduled check, which can't affect a monitor that is
+    /// steadily up.
     pub fn is_plain(&self) -> bool {
         self.check().is_some_and(|it| it.outcome == Outcome::Ok && it.confirmation.is_none())
     }
 
-    /// Whether it is a scheduled check that is too old to change a state.
+    /// Returns `true` for a scheduled check that is too old to change the region's state.
     pub fn is_history(&self, now: Timestamp) -> bool {
         self.check()
             .is_some_and(|it| it.confirmation.is_none() && now - it.started_at > HISTORY_AFTER_MS)
     }
 
-    /// The check, unless slots were missed.
+    /// Returns the check, or `None` if this report is about missed slots.
     pub fn check(&self) -> Option<&CheckReport> {
         match self {
             Self::Check(check) => Some(check),
@@ -160,17 +164,17 @@ impl SlotReport {
     }
 }
 
-/// The newest stored observation of a region without a row.
+/// The latest stored check for a region that has no state row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Newest {
-    /// The newest slot whose scheduled check is stored.
+    /// The latest slot with a stored scheduled check.
     pub slot: i64,
-    /// When the newest check started, scheduled or not.
+    /// Start time of the latest check, including confirmation checks.
     pub started_at: Timestamp,
 }
 
 impl CheckReport {
-    /// The state that enough such results in a row lead to. `None` for a success.
+    /// Returns the state that a streak of results like this one leads to, or `None` for a success.
     fn leads_to(&self) -> Option<RegionState> {
         match self.outcome {
             Outcome::Ok | Outcome::Degraded => None,
@@ -182,25 +186,27 @@ impl CheckReport {
     }
 }
 
-/// Whether a report was counted.
+/// Whether a report counted towards the region's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Taken {
     Counted,
-    /// Out of order or too late. It appears in the timeline, but does not change the state.
+    /// The report was out of order or too late. It appears in the timeline but doesn't affect the
+    /// state.
     History,
 }
 
-/// The reason of a check that got no token.
+/// Reason code for a check that couldn't obtain an access token.
 pub const TOKEN_SERVER: &str = "token_server";
 
-/// Whether a reason is about something else than the target.
+/// Returns `true` if `reason` describes a problem that is unrelated to the target's health.
 pub fn is_inconclusive(reason: &str) -> bool {
     reason.starts_with("policy")
         || reason.starts_with("unsupported")
         || matches!(reason, "agent_fault" | TOKEN_SERVER)
 }
 
-/// Counts the reports of one monitor, region and revision, in the order of [`SlotReport::order`].
+/// Tracks streaks for one monitor, region and revision. Expects reports in [`SlotReport::sort_key`]
+/// order.
 #[derive(Debug, Clone)]
 pub struct StreakCounter {
     revision: i64,
@@ -210,35 +216,35 @@ pub struct StreakCounter {
 }
 
 impl StreakCounter {
-    /// Starts with the stored state. `newest` matters only without a row.
+    /// Creates a counter from the stored state. `latest` is only used if there is no `row`.
     pub fn new(
         revision: i64,
         thresholds: Thresholds,
         row: Option<StateRow>,
         newest: Option<Newest>,
     ) -> Self {
-        // Another revision checks something else, so the streak ends here.
+        // Streaks don't carry over between revisions, because the check itself has changed.
         let row = row.filter(|row| row.revision == revision);
         Self { revision, thresholds, row, newest }
     }
 
-    /// The row after the reports counted so far.
+    /// Returns the state after the reports counted so far.
     pub fn row(&self) -> Option<&StateRow> {
         self.row.as_ref()
     }
 
-    /// The row to store. `None`: steadily up, or no data yet.
+    /// Returns the row to store, or `None` if the region is steadily up or has no data yet.
     pub fn into_row(self) -> Option<StateRow> {
         self.row
     }
 
-    /// Counts one report at `now`.
+    /// Updates the streak with a report received at `now`.
     ///
-    /// Each check counts once. A scheduled check counts only if no check of its slot or of a later
-    /// one was counted. A confirmation check is recognised by its index.
+    /// Each check is counted at most once. A scheduled check is ignored if its slot or a later slot
+    /// was already counted, and confirmation checks are deduplicated by index.
     ///
-    /// A failure that started before the newest counted check can still join the present failures,
-    /// unless a success started after it. A success never changes what started after it.
+    /// A failure that arrives out of order can still join the current streak, unless a success
+    /// started after it. A late success never overrides checks that started after it.
     pub fn step(&mut self, step: &SlotReport, now: Timestamp) -> Taken {
         self.forget_the_future(now);
         match step {
@@ -265,8 +271,8 @@ impl StreakCounter {
         Taken::Counted
     }
 
-    /// Forgets times in the future, which come from before the clock was set back. Otherwise new
-    /// results would not count until the clock reaches those times.
+    /// Discards future timestamps left behind when the clock moves backwards. They would cause new
+    /// results to be ignored until the clock caught up.
     fn forget_the_future(&mut self, now: Timestamp) {
         let ahead = |at: Timestamp| at.saturating_since(now) > AHEAD_MS;
         self.newest = self.newest.filter(|newest| !ahead(newest.started_at));
@@ -276,7 +282,7 @@ impl StreakCounter {
         }
     }
 
-    /// The newest slot that was counted.
+    /// Returns the latest slot that has been counted.
     pub fn newest_slot(&self) -> Option<i64> {
         match &self.row {
             Some(row) => Some(row.newest_slot),
@@ -294,7 +300,7 @@ impl StreakCounter {
         }
     }
 
-    /// Counts a check that started before the newest counted one.
+    /// Counts an out-of-order check, which started no later than `latest_check_at`.
     fn count_late_report(&mut self, check: &CheckReport, newest_at: Timestamp) -> Taken {
         let slot = self.newest_slot_with(check);
         let Some(row) = &mut self.row else { return Taken::History };
@@ -302,6 +308,7 @@ impl StreakCounter {
         if apart || row.broken_at.is_some_and(|at| check.started_at <= at) {
             return Taken::History;
         }
+
         let began = row.streak_began;
         match check.leads_to() {
             Some(leads_to) if row.counts() == Some(leads_to) => {
@@ -312,8 +319,8 @@ impl StreakCounter {
                 }
                 move_down(row, leads_to, self.thresholds.fail_after);
             }
-            // It splits the streak. The number of failures after it is not stored, but the newest
-            // is one.
+            // The late check splits the streak. We don't know how many failures followed it, only
+            // that the latest check failed, so restart the count at 1.
             _ => {
                 row.broken_at = Some(check.started_at);
                 if row.failures > 0 && began.is_some_and(|at| at < check.started_at) {
@@ -321,6 +328,7 @@ impl StreakCounter {
                 }
             }
         }
+
         row.newest_slot = row.newest_slot.max(slot);
         row.confirmation = ConfirmationMarks::overtaken(row.confirmation, check.confirmation);
         Taken::Counted
@@ -340,6 +348,7 @@ impl StreakCounter {
         let leads_to = check.leads_to();
         self.end_stale_streak(check.started_at);
         let slot = self.newest_slot_with(check);
+
         self.row = match (leads_to, self.row.take()) {
             (None, None) if check.outcome == Outcome::Ok => None,
             (None, Some(row)) if check.outcome == Outcome::Ok => self.succeeded(row, check),
@@ -351,6 +360,7 @@ impl StreakCounter {
                 })
             }
         };
+
         if let Some(row) = &mut self.row {
             row.newest_slot = slot;
             row.newest_at = Some(check.started_at);
@@ -365,8 +375,8 @@ impl StreakCounter {
         self.newest = Some(Newest { slot, started_at: check.started_at });
     }
 
-    /// The newest slot after `check` is counted. A confirmation check does not stand for its slot,
-    /// whose scheduled check may still come.
+    /// Returns the latest slot once `check` has been counted. Confirmation checks don't advance the
+    /// slot, because its scheduled check may still arrive.
     fn newest_slot_with(&self, check: &CheckReport) -> i64 {
         match check.confirmation {
             None => check.slot,
@@ -374,7 +384,7 @@ impl StreakCounter {
         }
     }
 
-    /// A new row. The region was steadily up if there is a recent observation, and unknown
+    /// Creates a row. The initial state is up if the region has a recent check, and unknown
     /// otherwise.
     fn fresh(&self, slot: i64, started_at: Option<Timestamp>) -> StateRow {
         let recent = |newest: &Newest| {
@@ -400,7 +410,7 @@ impl StreakCounter {
         }
     }
 
-    /// Ends a streak whose newest observation is stale.
+    /// Ends the streak if its latest conclusive check is stale.
     fn end_stale_streak(&mut self, started_at: Timestamp) {
         let stale_after = self.thresholds.stale_after_ms;
         let Some(row) = &mut self.row else { return };
@@ -418,6 +428,7 @@ impl StreakCounter {
         if row.counts().is_some_and(|counted| counted != leads_to) {
             row.break_streak();
         }
+
         row.successes = 0;
         row.failures = row.failures.saturating_add(1);
         if row.failures == 1 {
@@ -434,7 +445,7 @@ impl StreakCounter {
         let needed = match row.state {
             RegionState::Down => Some(self.thresholds.recover_after),
             RegionState::Up => Some(self.thresholds.fail_after),
-            // One result is enough after a time without data.
+            // After a gap in the data, a single result decides the state.
             RegionState::Unknown => Some(1),
             RegionState::Degraded => None,
         };
@@ -444,7 +455,8 @@ impl StreakCounter {
         } else {
             (row.failures, row.successes, row.streak_began) = (0, 0, None);
         }
-        // A region that is still down keeps the reason of its failure.
+
+        // Keep the failure reason for as long as the region is down.
         if row.state != RegionState::Down {
             row.reason.clone_from(&check.reason);
             row.message.clone_from(&check.message);
@@ -455,8 +467,8 @@ impl StreakCounter {
 
     fn succeeded(&self, mut row: StateRow, check: &CheckReport) -> Option<StateRow> {
         let needed = match row.state {
-            // Too few failures to change the state keep the row for one more success. So a missing
-            // row means that the newest two checks succeeded.
+            // After failures that didn't change the state, keep the row for one more success, so
+            // that a missing row always means that the last two checks succeeded.
             RegionState::Up => {
                 let failed = row.failures > 0;
                 (row.failures, row.successes, row.streak_began) = (0, 0, None);
@@ -467,6 +479,7 @@ impl StreakCounter {
             RegionState::Unknown => 1,
             RegionState::Down | RegionState::Degraded => self.thresholds.recover_after,
         };
+
         count_success(&mut row, check.started_at);
         let mut row = move_after(row, needed, RegionState::Up);
         if row.state == RegionState::Up {
@@ -477,7 +490,7 @@ impl StreakCounter {
     }
 }
 
-/// Changes the state after enough failures.
+/// Moves the region to `state` once the failure count reaches `threshold`.
 fn move_down(row: &mut StateRow, state: RegionState, needed: u32) {
     if row.failures >= needed && row.state != state {
         row.state = state;
@@ -493,8 +506,10 @@ fn count_success(row: &mut StateRow, started_at: Timestamp) {
     }
 }
 
-/// Changes the state after enough successes. The row of a region that is up again stays for one
-/// more observation, because the verdict needs its `since`.
+/// Moves the region to `state` once the success count reaches `threshold`.
+///
+/// A recovered region keeps its row for one more check, because the verdict needs the row's `since`
+/// time.
 fn move_after(mut row: StateRow, needed: u32, state: RegionState) -> StateRow {
     if row.successes >= needed {
         row.state = state;

@@ -7,77 +7,82 @@ use hyperverge_protocol::outcome::Reason;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The cause of the verdict `unknown` if fewer regions have a vote than the quorum needs.
+/// The cause reported with an `unknown` verdict when there are too few voting regions to reach the
+/// quorum.
 pub const TOO_FEW_REGIONS: &str = "too_few_regions";
 
-/// A verdict, with the numbers that lead to it.
+/// A verdict and the region counts that it is based on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evaluation {
     pub verdict: Verdict,
-    /// `None` while nothing fails.
+    /// How widespread the failure is, or `None` if no region is failing.
     pub scope: Option<Scope>,
-    /// When the deciding region entered its state. `None`: before the stored data begins.
+    /// When the region that decided the verdict changed state, or `None` if that predates the
+    /// stored data.
     pub since: Option<Timestamp>,
-    /// Regions with a vote.
+    /// Number of regions that count towards the quorum.
     pub seats: u32,
-    /// The quorum: regions that make the monitor down.
+    /// Number of regions that must be down for the monitor to be down.
     pub needed: u32,
     pub down: u32,
     pub degraded: u32,
     pub up: u32,
-    /// Regions without data.
+    /// Number of regions without data.
     pub silent: u32,
-    /// The most frequent reason of the failing regions.
+    /// The most common reason among the failing regions.
     pub cause: Option<String>,
-    /// The regions with a vote. If they are too few for the quorum, the others follow.
+    /// The voting regions. Non-voting regions are appended if there are too few voters to reach the
+    /// quorum.
     pub regions: Vec<RegionView>,
-    /// The verdict lasts only because regions need more successes to be up again.
+    /// Whether the verdict only persists because regions need more successes to recover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_prolonged: bool,
-    /// When a region that is down last saw it fail. Only set below the quorum.
+    /// Time of the latest failure in a region that is down. Only set below the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_at: Option<Timestamp>,
-    /// When a degraded region last exceeded `warn.latency`, unless it has begun to recover. Only set
-    /// while the verdict is up.
+    /// When a degraded region last exceeded `warn.latency`, ignoring regions that have started to
+    /// recover. Only set while the verdict is up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slow_at: Option<Timestamp>,
-    /// Failures are scattered, so a recovery may be chance.
+    /// Whether failures are intermittent, so that an apparent recovery may be down to chance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_in_doubt: bool,
-    /// The share of failed checks, if regions have a failure rate.
+    /// Percentage of checks that failed, if a failure rate was detected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub percent: Option<u32>,
 }
 
 impl Evaluation {
-    /// Whether a failure rate causes the verdict.
+    /// Returns `true` if the verdict is caused by an elevated failure rate.
     pub fn is_rate(&self) -> bool {
         self.verdict.gravity() > 0 && self.cause.as_deref() == Some(FAILURE_RATE)
     }
 
-    /// Whether the target fails in part: a share of its checks, or some of its addresses.
+    /// Returns `true` if only some of the target's checks or IP addresses are failing.
     pub fn is_partial(&self) -> bool {
         let has_cause = self.cause == Some(Reason::SomeAddresses.as_str());
         self.is_rate() || (self.verdict == Verdict::Degraded && has_cause)
     }
 
-    /// When the first region went down, for an incident below the quorum.
+    /// Returns when the first region went down, which is the start of an incident below the quorum.
     pub fn first_failing(&self) -> Option<Timestamp> {
         self.of(RegionState::Down).filter_map(|region| region.since).min()
     }
 
-    /// Whether regions are slow below the quorum, and none is down. The last region to recover from
-    /// a wider slowness does not count: it must have been slow after the others recovered.
+    /// Returns `true` if fewer regions than the quorum are slow and none is down.
+    ///
+    /// A region must have been slow after the others recovered, so that the tail end of a wider
+    /// slowdown doesn't count.
     pub fn is_locally_slow(&self) -> bool {
         self.down == 0 && self.slow_at > self.end_of(Verdict::Degraded)
     }
 
-    /// The regions in `state`.
+    /// Returns the regions that are in `state`.
     pub fn of(&self, state: RegionState) -> impl Iterator<Item = &RegionView> {
         self.regions.iter().filter(move |region| region.state == state)
     }
 
-    /// When too few regions were left failing for the verdict `before`, if that is known.
+    /// Returns when the `previous` verdict lost its quorum of failing regions, if known.
     pub fn end_of(&self, before: Verdict) -> Option<Timestamp> {
         use RegionState::{Degraded, Unknown, Up};
         let states: &[RegionState] = match before {
@@ -88,7 +93,7 @@ impl Evaluation {
         entered(&self.regions, states, (self.seats + 1).saturating_sub(self.needed))
     }
 
-    /// The numbers as a sentence.
+    /// Describes the region counts and the quorum in one sentence.
     pub fn arithmetic(&self) -> String {
         format!(
             "{} of {} regions down, {} degraded, {} up, {} with no data; the quorum is {}",
@@ -97,7 +102,7 @@ impl Evaluation {
     }
 }
 
-/// Like [`evaluate`], for regions that each may have a vote or not.
+/// Like [`evaluate`], but each region is paired with whether it has a vote.
 pub fn evaluate_votes(
     regions: impl Iterator<Item = (RegionView, bool)>,
     quorum: Quorum,
@@ -121,6 +126,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     let needed = quorum.votes(seats);
     let (down, degraded) = (count(RegionState::Down), count(RegionState::Degraded));
     let (up, silent) = (count(RegionState::Up), count(RegionState::Unknown));
+
     let verdict = if seats < needed {
         Verdict::Unknown
     } else if down >= needed {
@@ -132,6 +138,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     } else {
         Verdict::Unknown
     };
+
     let failing = down + degraded;
     let scope = match failing {
         0 => None,
@@ -139,6 +146,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         _ if up > 0 => Some(Scope::Regional),
         _ => Some(Scope::Global),
     };
+
     let since = since(&regions, verdict, seats, needed);
     let cause = cause(&regions, verdict);
     Evaluation {
@@ -161,13 +169,13 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     }
 }
 
-/// When the deciding region entered its state. For a quorum of *q* regions, this is:
+/// Returns when the region that decided the verdict changed state. For a quorum of `q`:
 ///
-/// | verdict | deciding region |
+/// | Verdict | Deciding region |
 /// |---|---|
-/// | down, degraded | the q-th that failed |
-/// | up | the one whose recovery left fewer than q failing regions |
-/// | unknown | the one whose missing data made a quorum of failing regions possible |
+/// | down, degraded | The `q`th region to fail |
+/// | up | The region whose recovery left fewer than `q` failing |
+/// | unknown | The region whose missing data made a failing quorum possible |
 fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> Option<Timestamp> {
     use RegionState::{Degraded, Down, Unknown, Up};
     let (states, deciding): (&[RegionState], u32) = match verdict {
@@ -179,9 +187,9 @@ fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> O
     entered(regions, states, deciding)
 }
 
-/// When the `deciding`-th region entered one of `states`.
+/// Returns when the `nth` region (counting from 1) entered one of `states`.
 fn entered(regions: &[RegionView], states: &[RegionState], deciding: u32) -> Option<Timestamp> {
-    // A region without a time entered its state before the stored data begins, so it sorts first.
+    // `None` correctly sorts first, because it means that the transition predates the stored data.
     let decides = |region: &&RegionView| states.contains(&region.state);
     let mut times: Vec<Option<Timestamp>> =
         regions.iter().filter(decides).map(|region| region.since).collect();
@@ -189,7 +197,10 @@ fn entered(regions: &[RegionView], states: &[RegionState], deciding: u32) -> Opt
     times.get(deciding.saturating_sub(1) as usize).copied().flatten()
 }
 
-/// The cause of `degraded` is that of the degraded regions. Those that are down are too few.
+/// Returns the most common reason among the failing regions.
+///
+/// A `degraded` verdict prefers the reasons of degraded regions, because too few regions are down
+/// to explain it.
 fn cause(regions: &[RegionView], verdict: Verdict) -> Option<String> {
     let states = match verdict {
         Verdict::Degraded => [RegionState::Degraded, RegionState::Down],
@@ -201,7 +212,8 @@ fn cause(regions: &[RegionView], verdict: Verdict) -> Option<String> {
         for reason in failing.filter_map(|region| region.reason.as_deref()) {
             *votes.entry(reason).or_default() += 1;
         }
-        // Ties go to the first word by name, so that the result is stable.
+
+        // Break ties alphabetically, so that the result is stable.
         let most = votes.iter().max_by_key(|(word, votes)| (**votes, std::cmp::Reverse(**word)));
         if let Some((word, _)) = most {
             return Some((*word).to_owned());

@@ -1,47 +1,48 @@
-//! Derives the present state of a monitor in one region.
+//! Derives the current state of a monitor in one region.
 
 use super::{NoVote, RegionState, StateRow, is_inconclusive};
 use crate::agreement::Differing;
 use crate::assignment::Slots;
-use crate::ids::{RegionId};
+use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::failure::{FailureDetails};
+use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
 
-/// The reason for the state `unknown` of a region whose agent is distrusted.
+/// Reason code for a region that is `unknown` because its agent is distrusted.
 pub const DISTRUSTED: &str = "discredited";
-/// The reason for the state `unknown` of a region whose agent is offline. Also the cause of the
-/// incident about that agent or region.
+/// Reason code for a region that is `unknown` because its agent is offline. Also used as the cause
+/// of the incident for that agent or region.
 pub const SILENT: &str = "silent";
-/// The reason for the state of a region whose checks keep failing now and then.
+/// Reason code for a region whose checks fail intermittently.
 pub const FAILURE_RATE: &str = "failure_rate";
 
 /// One region of a monitor, with its assignment and stored state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MonitorRegion {
     pub region: String,
-    /// `None`: no region of this name has had an agent.
+    /// The region's ID, or `None` if no region with this name has ever had an agent.
     pub region_id: Option<RegionId>,
-    /// The current assignment, if an agent has one.
+    /// The current assignment, if any.
     pub held: Option<RegionAssignment>,
     pub row: Option<StateRow>,
-    /// Set if the region sees something else than other regions do.
+    /// Set if the region observes a different value from other regions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub differs: Option<Differing>,
-    /// Set if the region does not count for the quorum.
+    /// Why the region doesn't count towards the quorum, if it is excluded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_vote: Option<NoVote>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<RegionRate>,
 }
 
-/// What the rule for the failure rate says about a region (`crate::failure_rate`).
+/// The result of failure rate detection for a region (see `crate::failure_rate`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RegionRate {
-    /// Failures are scattered, and more checks must show whether they go on.
+    /// Some checks have failed intermittently, but more checks are needed to tell whether this will
+    /// continue.
     InDoubt,
-    /// It has this state, whatever its newest checks were.
+    /// The failure rate puts the region in `state`, regardless of its latest results.
     Failing {
         state: RegionState,
         since: Timestamp,
@@ -49,38 +50,40 @@ pub enum RegionRate {
         #[serde(default)]
         percent: u32,
     },
-    /// Other regions have a rate, and this new one has too few checks to count as up.
+    /// Other regions have an elevated failure rate, and this region is too new to have enough
+    /// checks to count as up.
     Undecided,
     Ended {
         at: Timestamp,
     },
 }
 
-/// The assignment of an agent, and how far the agent has reported.
+/// A region's current assignment and its agent's reporting progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionAssignment {
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
     pub predecessor_through: Option<Timestamp>,
-    /// The results of all slots up to this time have arrived.
+    /// The time up to which all results have been received.
     pub complete_through: Option<Timestamp>,
-    /// The agent fails targets that others see healthy (`vantage`), so its results do not count.
+    /// Whether the agent's results are ignored because it reports failures for targets that other
+    /// agents find healthy (see `vantage`).
     #[serde(default)]
     #[serde(rename = "discredited")]
     pub distrusted: bool,
 }
 
-/// The present state of a region.
+/// The current state of a monitor in one region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionView {
     pub region: String,
     pub region_id: Option<RegionId>,
     pub state: RegionState,
-    /// When the state began, if that is known.
+    /// When the region entered this state, if known.
     pub since: Option<Timestamp>,
-    /// Why it is not up: a word of `protocol::outcome::Reason` or of the control plane (such as
-    /// `unassigned`, `pending`, `silent`, `missed`, `discredited`).
+    /// Why the region is not up. Either the string form of a `protocol::outcome::Reason`, or a
+    /// control plane reason such as `unassigned`, `pending`, `silent`, `missed` or `discredited`.
     pub reason: Option<String>,
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
@@ -89,7 +92,8 @@ pub struct RegionView {
 }
 
 impl RegionView {
-    /// The state of a region with [`RegionRate::Undecided`].
+    /// Downgrades `up` to `unknown`, for a region whose failure rate is
+    /// [`RegionFailureRate::Undecided`].
     pub(crate) fn undecided(self) -> Self {
         match self.state {
             RegionState::Up => {
@@ -100,7 +104,7 @@ impl RegionView {
     }
 }
 
-/// The state of `seat` at `now`.
+/// Returns the state of `region` at `now`.
 pub fn view(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> RegionView {
     let view = with_rate(alone(seat, stale_after_ms, now), seat);
     let Some(differs) = seat.differs.as_ref().filter(|_| view.state == RegionState::Up) else {
@@ -138,7 +142,7 @@ fn with_rate(view: RegionView, seat: &MonitorRegion) -> RegionView {
     }
 }
 
-/// The state by the region's own checks, without a comparison with other regions.
+/// Derives the state from the region's own checks, without comparing it with other regions.
 fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> RegionView {
     let tells = |state, since, reason: Option<&str>| RegionView {
         region: seat.region.clone(),
@@ -150,12 +154,15 @@ fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> Reg
         failure: None,
     };
     let unknown = |reason, since| tells(RegionState::Unknown, since, Some(reason));
+
     let Some(held) = &seat.held else { return unknown("unassigned", None) };
     if held.distrusted {
         return unknown(DISTRUSTED, None);
     }
+
     let row = seat.row.as_ref().filter(|row| row.revision == held.revision);
-    // New results overtake a backlog. New failures need none of the older results.
+    // New results are sent ahead of a backlog, and new failures count without waiting for the older
+    // results.
     let fails_now = row.is_some_and(|row| {
         let is_new = row.observed_at.is_some_and(|at| is_fresh(at, stale_after_ms, now));
         row.state == RegionState::Down && row.failures > 0 && is_new
@@ -170,6 +177,7 @@ fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> Reg
         }
         Some(_) => {}
     }
+
     let Some(row) = row else {
         return tells(RegionState::Up, None, None);
     };
@@ -184,7 +192,7 @@ fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> Reg
             unknown("missed", Some(at.saturating_add(stale_after_ms).min(now)))
         }
         (RegionState::Up, _) => tells(RegionState::Up, row.since, None),
-        // The newest reason is inconclusive, so it does not explain this state.
+        // Omit the latest reason if it is inconclusive, because it doesn't explain this state.
         (state, _) if reason.is_some_and(is_inconclusive) => tells(state, row.since, None),
         (state, _) => RegionView {
             message: row.message.clone(),
@@ -194,31 +202,32 @@ fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> Reg
     }
 }
 
-/// Whether an observation made at `at` is recent enough. A time far in the future comes from before
-/// the clock was set back, so it counts as stale.
+/// Returns `true` if an observation made at `at` is not stale. Times far in the future also count
+/// as stale, because they mean that the clock has moved backwards.
 fn is_fresh(at: Timestamp, stale_after_ms: TimeDelta, now: Timestamp) -> bool {
     (now - at).abs() <= stale_after_ms
 }
 
-/// An agent that is further behind than this is sending a backlog, ms. It seals a batch at least
-/// every ten seconds, and a slot that waits may delay it by twenty.
+/// An agent that lags by more than this is assumed to be sending a backlog.
+///
+/// Agents seal a batch at least every 10 seconds, and a pending slot can add another 20 seconds.
 pub(crate) const BEHIND_MS: TimeDelta = TimeDelta::from_secs(35);
 
-/// An agent's newest observation of a target.
+/// An agent's latest observation of a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LastObservation {
-    /// When the present failures began. `None`: the target is healthy.
+    /// When the current failure streak started, or `None` if the target is healthy.
     pub failing_since: Option<Timestamp>,
-    /// The earliest check since which only successes are known. `None`: the target fails.
+    /// Start of the known run of successful checks, or `None` if the target is failing.
     pub well_since: Option<Timestamp>,
     pub at: Timestamp,
 }
 
-/// The newest observation of the region's agent, also if the agent is distrusted. `None`: no recent
-/// result says anything about the target.
+/// Returns the latest observation by the region's agent, even if the agent is distrusted. Returns
+/// `None` if there is no recent conclusive result.
 ///
-/// Steady success has no row. Without a row, the newest slot and the one before it succeeded,
-/// because a row stays for one more success after any other state.
+/// A missing state row implies that the last two slots succeeded, because rows are kept for one
+/// extra success before the region counts as steadily up.
 pub fn last_observation(
     seat: &MonitorRegion,
     stale_after_ms: TimeDelta,
@@ -229,8 +238,8 @@ pub fn last_observation(
     let through = held.complete_through.filter(|through| *through >= begun)?;
     let Some(row) = seat.row.as_ref().filter(|row| row.revision == held.revision) else {
         let newest = held.slots.due(held.slots.first_after(through) - 1);
-        // An agent so far behind is sending a backlog. New results may arrive before older ones, so
-        // a missing row does not prove that the slots between succeeded.
+        // An agent this far behind is sending a backlog. Results may then arrive out of order, so a
+        // missing row doesn't prove that the intervening slots succeeded.
         if now - through > BEHIND_MS {
             return None;
         }
@@ -238,6 +247,7 @@ pub fn last_observation(
         let well = LastObservation { failing_since: None, well_since: Some(before), at: newest };
         return is_fresh(through, stale_after_ms, now).then_some(well);
     };
+
     let at = row.observed_at.filter(|at| is_fresh(*at, stale_after_ms, now))?;
     let fails = row.failures > 0;
     let ours = row.reason.as_deref().is_some_and(is_inconclusive);
@@ -299,12 +309,12 @@ mod tests {
     fn only_a_region_that_is_well_is_degraded_by_a_difference() {
         let differs =
             Differing { since: ts(7), reason: "body_differs".into(), message: "a".into() };
-        let mut seat = seat(None);
-        seat.held.as_mut().expect("set").distrusted = false;
-        seat.differs = Some(differs);
-        let seen = view(&seat, ms(5_000), NOW);
-        assert_eq!((seen.state, seen.since), (RegionState::Degraded, Some(ts(7))));
-        assert_eq!(view(&seat, ms(600), NOW).state, RegionState::Unknown, "it fell silent");
+        let mut region = seat(None);
+        region.held.as_mut().expect("set").distrusted = false;
+        region.differs = Some(differs);
+        let degraded = view(&region, ms(5_000), NOW);
+        assert_eq!((degraded.state, degraded.since), (RegionState::Degraded, Some(ts(7))));
+        assert_eq!(view(&region, ms(600), NOW).state, RegionState::Unknown, "it fell silent");
     }
 
     #[test]
@@ -312,11 +322,13 @@ mod tests {
         let well =
             LastObservation { failing_since: None, well_since: Some(ts(998_000)), at: ts(999_000) };
         assert_eq!(last_observation(&seat(None), ms(5_000), NOW), Some(well));
+
         let fails = seat(Some((1, "connect_refused", NOW - ms(10))));
         let (at, since) = (NOW - ms(10), Some(NOW - ms(10)));
         let failing = LastObservation { failing_since: since, well_since: None, at };
         assert_eq!(last_observation(&fails, ms(5_000), NOW), Some(failing));
-        // The target is healthy since the first success after the outage, not longer.
+
+        // The healthy period starts at the first success after the outage.
         let mut back = seat(Some((0, "", at)));
         let row = row_of(&mut back);
         (row.state, row.successes, row.streak_began) = (RegionState::Down, 1, since);
@@ -326,6 +338,7 @@ mod tests {
         (row.state, row.since) = (RegionState::Up, Some(NOW - ms(700)));
         let well = LastObservation { well_since: Some(NOW - ms(700)), ..well };
         assert_eq!(last_observation(&back, ms(5_000), NOW), Some(well));
+
         let ours = seat(Some((3, "policy_address", NOW - ms(10))));
         assert_eq!(
             last_observation(&ours, ms(5_000), NOW),

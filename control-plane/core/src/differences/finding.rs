@@ -8,31 +8,33 @@ use crate::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_protocol::date;
 use hyperverge_protocol::outcome::Reason;
 
-/// Servers that renew their own certificates do so on different days.
+/// Certificate expiry dates may differ by this much without being reported, because servers that
+/// renew their own certificates do so on different days.
 const OLDER_CERTIFICATE_S: i64 = 7 * 86_400;
 
-/// Within this many intervals and ms, all regions have confirmed a slowdown that they share.
+/// Number of check intervals, plus a fixed margin, that it takes for every region to confirm a
+/// shared slowdown.
 const NEW_INTERVALS: i64 = 7;
 const NEW_MS: TimeDelta = TimeDelta::from_secs(10);
 
-/// One thing that differs for one monitor.
+/// A single regional difference for one monitor.
 #[derive(Debug, Clone)]
 pub struct Finding<'a> {
     pub monitor: &'a ComparedMonitor,
-    /// `None`: it is slow in all regions.
+    /// The affected region, or `None` if the monitor is slow in all regions.
     pub region: Option<&'a ComparedRegion>,
     pub kind: DifferenceKind,
-    /// The slow phase, or the reason of the failure.
+    /// The name of the slow phase, or the failure reason.
     pub cause: Option<&'a str>,
     pub since: Timestamp,
     pub what: String,
-    /// The same with what applies to this monitor alone.
+    /// The description, extended with details that are specific to this monitor.
     pub detail: String,
     pub elsewhere: Elsewhere,
     pub(super) size: Micros,
 }
 
-/// How the other regions are, the best first.
+/// The status of the monitor's other regions, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Elsewhere {
     NoRegion,
@@ -43,7 +45,7 @@ pub enum Elsewhere {
 }
 
 impl Elsewhere {
-    /// Empty if there is no other region.
+    /// Describes the status in a sentence. Returns an empty string if there are no other regions.
     pub fn sentence(self) -> &'static str {
         match self {
             Self::NoRegion => "",
@@ -71,7 +73,10 @@ impl ComparedRegion {
 }
 
 impl ComparedMonitor {
-    /// Regions check at different times, so one slow check counts beside a new slowdown.
+    /// Returns `true` if at least two regions are responding and all of them are slow.
+    ///
+    /// Regions check at different times, so a single slow check is enough shortly after a slowdown
+    /// starts in another region.
     pub(super) fn is_slow_everywhere(&self) -> bool {
         let began =
             self.regions.iter().filter_map(|it| Some(it.slowdown.as_ref()?.started_at)).max();
@@ -136,14 +141,15 @@ pub(super) fn slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
     if !monitor.is_slow_everywhere() {
         return slow.collect();
     }
+
     let others = monitor.regions.iter().filter(|it| !it.answers());
     let elsewhere = others.map(Elsewhere::of).max().unwrap_or(Elsewhere::NoRegion);
-    // All regions are slow since the last one is.
+    // A global slowdown starts when the last region becomes slow.
     let last = slow.max_by_key(|finding| finding.since);
     last.map(|last| Finding { region: None, elsewhere, ..last }).into_iter().collect()
 }
 
-/// A failure or a warning that another region does not have.
+/// Returns a finding if `region` has a failure or warning that another region doesn't share.
 fn failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Option<Finding<'a>> {
     let reason = region.reason.as_deref()?;
     let answering = monitor.regions.iter().filter(|it| it.answers() && it.name != region.name);
@@ -156,6 +162,7 @@ fn failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Opti
         },
         _ => return None,
     };
+
     let mut detail = clean(&seen(reason, region.message.as_deref(), region.failure.as_deref()));
     let addresses: Vec<&String> = answering.filter_map(|it| it.address.as_ref()).collect();
     if let (Some(own), Some(other)) = (&region.address, addresses.first())
@@ -166,7 +173,7 @@ fn failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Opti
     Some(Finding { cause: Some(reason), detail, ..monitor.finding(region, kind, phrase(reason)) })
 }
 
-/// A certificate that is older than that of at least half of the regions.
+/// Returns a finding if at least half of the regions see a newer certificate than `region`.
 fn old_certificate<'a>(
     monitor: &'a ComparedMonitor,
     region: &'a ComparedRegion,
@@ -177,6 +184,7 @@ fn old_certificate<'a>(
         all.clone().filter(|it| it.expires_s.saturating_sub(own.expires_s) > OLDER_CERTIFICATE_S);
     let is_common = 2 * newer.clone().count() >= all.count();
     let other = newer.min_by_key(|it| it.since).filter(|_| is_common)?;
+
     let day =
         |seconds: i64| date::utc(seconds.saturating_mul(1_000)).strftime("%Y-%m-%d").to_string();
     let (own_day, other_day) = (day(own.expires_s), day(other.expires_s));

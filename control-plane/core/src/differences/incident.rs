@@ -1,7 +1,9 @@
-//! Incidents about unusual latency: one for a region, and one for monitors that are slow everywhere.
+//! Plans incidents for unusual latency: one per region, plus one for monitors that are slow
+//! everywhere.
 //!
-//! They exist only while a route names the subject `latency`. Routes with other labels get their
-//! own incidents, so that one team neither hears of nor acknowledges the monitors of another.
+//! These incidents only exist while a notification route matches the `latency` subject. Routes with
+//! different labels get separate incidents, so that a team isn't notified about, and doesn't
+//! acknowledge, another team's monitors.
 
 use super::finding::{Finding, slowdowns};
 use super::{ComparedMonitor, ComparedRegion, group};
@@ -17,41 +19,42 @@ use crate::recovery::{self, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The cause of such an incident.
+/// The cause recorded for latency incidents.
 pub const CAUSE: &str = "unusual_latency";
-/// How long the notification waits at most for the other monitors of the region, ms.
+/// Maximum time that a notification waits to include the region's other slow monitors.
 const GATHER_MS: TimeDelta = TimeDelta::from_mins(2);
-/// How many monitors a summary names.
+/// Maximum number of monitors listed in a summary.
 const NAMED: usize = 5;
 const REASON: &str = "a route names the subject `latency`";
 
-/// What the planner needs of an organisation.
+/// The state needed to plan an organisation's latency incidents.
 #[derive(Debug)]
 pub struct Input<'a> {
-    /// The labels of each route that asks.
+    /// The label selectors of the routes that subscribe to latency incidents.
     pub selectors: &'a BTreeSet<Labels>,
     /// The monitors that have a slowdown.
     pub monitors: &'a [ComparedMonitor],
     pub suppressions: &'a [Suppression],
-    /// Open incidents, each with when and how the newest slowdown of its region ended.
+    /// Open incidents, each with the end time and end reason of its region's latest slowdown.
     pub open: &'a [(Incident, Option<(Timestamp, Ending)>)],
     pub group_wait_ms: TimeDelta,
 }
 
-/// A change of one subject's incident.
+/// A change to one subject's incident.
 #[derive(Debug)]
 pub struct SubjectChange<'a> {
     pub id: String,
     pub name: &'a str,
     pub change: Change,
-    /// When the checks were as usual again, if the change resolves it.
+    /// When response times returned to the baseline, if this change resolves the incident.
     pub recovered_at: Option<Timestamp>,
 }
 
-/// Opens, updates and resolves the incidents.
+/// Returns the changes that open, update and resolve latency incidents.
 pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
     let (mut reported, lasting) = subjects(input);
     let mut changes = Vec::new();
+
     for (incident, end) in input.open {
         let id = incident.subject_id.clone();
         let condition = match reported.remove(&id) {
@@ -67,6 +70,7 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
         let recovered_at = end.filter(|_| is_over).map(|(at, _)| at.max(started_at));
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at }));
     }
+
     for (id, findings) in reported.into_iter().filter(|(_, all)| all.iter().any(is_slow_now)) {
         let name = findings[0].region.map_or("all regions", |region| &region.name);
         let interval_ms =
@@ -79,7 +83,8 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
     changes
 }
 
-/// The findings that nothing suppresses by subject, and all subjects that are still slow.
+/// Returns the unsuppressed findings keyed by subject ID, and the IDs of all subjects that are
+/// still slow.
 fn subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {
     let (mut reported, mut lasting) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
     for monitor in input.monitors {
@@ -91,7 +96,9 @@ fn subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTree
             };
             let slow = monitor.regions.iter().filter(|region| region.slowdown.is_some());
             lasting.extend(slow.map(Some).map(id));
-            // Failures and missing data are no recovery.
+
+            // Only a check within the baseline counts as a recovery. Failures and missing data
+            // don't.
             let is_usual =
                 |it: &ComparedRegion| it.slowdown.is_none() && it.is_above_band == Some(false);
             if monitor.is_slow_everywhere()
@@ -99,15 +106,20 @@ fn subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTree
             {
                 lasting.insert(id(None));
             }
-            for finding in slowdowns(monitor).into_iter().filter(|_| !is_suppressed) {
-                reported.entry(id(finding.region)).or_default().push(finding);
+            if !is_suppressed {
+                for finding in slowdowns(monitor) {
+                    reported.entry(id(finding.region)).or_default().push(finding);
+                }
             }
         }
     }
     (reported, lasting)
 }
 
-/// The last region that recovers must not get an incident. Nor must an outlier beside a slow region.
+/// Returns `true` if the latest checks confirm the slowdown.
+///
+/// This avoids opening an incident for the last region to recover, or for a single outlier while
+/// another region is slow.
 fn is_slow_now(finding: &Finding<'_>) -> bool {
     let is_slow = |it: &ComparedRegion| it.slowdown.is_some() && it.is_above_band == Some(true);
     let slow_regions = finding.monitor.regions.iter().filter(|it| is_slow(it));
@@ -127,7 +139,9 @@ fn failure(findings: &[Finding<'_>]) -> Failure {
     let largest = group(findings.iter().cloned()).remove(0);
     let (typical, names) = (&largest.typical, names(findings));
     let summary = format!("{} {names}", largest.summary());
-    // Durations change with every check, so only another place, other monitors or other regions are news.
+
+    // Response times change with every check, so only update the incident when its region, its
+    // monitors or the status of the other regions changes.
     let place = typical.region.map_or("", |region| &region.name);
     let members = [format!("in {place}"), format!("elsewhere {}", typical.elsewhere as u8), names];
     Failure {
@@ -138,7 +152,8 @@ fn failure(findings: &[Finding<'_>]) -> Failure {
     }
 }
 
-/// `end`: when and how the newest slowdown of its region ended.
+/// Returns the condition for an incident that no longer has any slow monitors. `end` is the end
+/// time and end reason of the region's latest slowdown.
 fn over(
     incident: &Incident,
     end: Option<(Timestamp, Ending)>,
@@ -149,6 +164,7 @@ fn over(
         let summary = format!("the unusual latency in {} {news}", incident.subject_name);
         Closing::new(summary, REASON)
     };
+
     let recovered_at = end.filter(|(_, ending)| *ending == Ending::Recovered).map(|(at, _)| at);
     match (
         Proof::from_observation(

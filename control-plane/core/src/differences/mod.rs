@@ -1,7 +1,8 @@
-//! Says what differs between the regions of monitors now: where, since when, and why.
+//! Reports current differences between regions: where they are, when they started and their cause.
 //!
-//! `finding.rs` compares the regions of one monitor. [`differences`] joins the monitors that have
-//! one region and cause. [`incident`] turns slow regions into incidents, for routes that ask.
+//! `finding.rs` compares the regions of one monitor, and [`differences`] groups the findings that
+//! share a region and cause. [`incident`] opens incidents for slow regions if a notification route
+//! subscribes to them.
 
 mod finding;
 pub mod incident;
@@ -18,7 +19,7 @@ use std::collections::BTreeMap;
 
 pub use finding::{Elsewhere, Finding};
 
-/// A monitor with what each of its regions sees now.
+/// A monitor and the current observations from each of its regions.
 #[derive(Debug, Clone)]
 pub struct ComparedMonitor {
     pub id: MonitorId,
@@ -28,7 +29,7 @@ pub struct ComparedMonitor {
     pub regions: Vec<ComparedRegion>,
 }
 
-/// What a region sees of a monitor.
+/// One region's current observations of a monitor.
 #[derive(Debug, Clone)]
 pub struct ComparedRegion {
     pub id: RegionId,
@@ -39,16 +40,17 @@ pub struct ComparedRegion {
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
     pub failure: Option<Box<FailureDetails>>,
-    /// Of the newest check.
+    /// Time of the latest check.
     pub checked_at: Timestamp,
     pub address: Option<String>,
     pub slowdown: Option<Slowdown>,
-    /// Whether the newest check is above the band. `None` without a band.
+    /// Whether the latest response time exceeded the baseline range, or `None` if there is no
+    /// baseline.
     pub is_above_band: Option<bool>,
     pub certificate: Option<SeenCertificate>,
 }
 
-/// What differs, the worst first.
+/// The way in which a region differs, ordered from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DifferenceKind {
     Failing,
@@ -63,17 +65,19 @@ words!(
     Certificate = "certificate"
 );
 
-/// Findings with one region and cause.
+/// A group of findings that share a region and cause.
 #[derive(Debug, Clone)]
 pub struct Difference<'a> {
-    /// The finding of median size, with the earliest start and the worst news of other regions.
+    /// The finding with the median magnitude, adjusted to have the group's earliest start time and
+    /// worst `other_regions` status.
     pub typical: Finding<'a>,
-    /// By the names of the monitors.
+    /// All findings in the group, sorted by monitor name.
     pub findings: Vec<Finding<'a>>,
 }
 
 impl Difference<'_> {
-    /// `ap-south: TLS takes 2.6 s instead of 80 ms since …, for 5 monitors. Other regions are as usual.`
+    /// Returns a summary such as `ap-south: TLS takes 2.6 s instead of 80 ms since …, for 5
+    /// monitors. Other regions are as usual.`
     pub fn summary(&self) -> String {
         let Finding { region, what, since, elsewhere, .. } = &self.typical;
         let place = region.map_or("All regions", |region| &region.name);
@@ -86,7 +90,8 @@ impl Difference<'_> {
     }
 }
 
-/// The differences of these monitors: by kind, and those with the most monitors first.
+/// Returns the regional differences across `monitors`, sorted by kind and then by descending number
+/// of affected monitors.
 pub fn differences<'a>(
     monitors: impl IntoIterator<Item = &'a ComparedMonitor>,
 ) -> Vec<Difference<'a>> {
@@ -99,6 +104,7 @@ fn group<'a>(findings: impl IntoIterator<Item = Finding<'a>>) -> Vec<Difference<
         let key = (finding.kind, finding.region.map(|region| &region.name), finding.cause);
         groups.entry(key).or_default().push(finding);
     }
+
     let join = |mut findings: Vec<Finding<'a>>| {
         findings.sort_by_key(|finding| finding.size);
         let mut typical = findings[findings.len() / 2].clone();
@@ -109,6 +115,7 @@ fn group<'a>(findings: impl IntoIterator<Item = Finding<'a>>) -> Vec<Difference<
         findings.sort_by_key(|finding| &finding.monitor.name);
         Difference { typical, findings }
     };
+
     let mut all: Vec<Difference<'a>> = groups.into_values().map(join).collect();
     all.sort_by_key(|one| (one.typical.kind, std::cmp::Reverse(one.findings.len())));
     all

@@ -1,14 +1,17 @@
-//! A backlog arrives with its oldest results first. Their successes do not show that a target is up now.
+//! Prevents old successes in a backlog from marking a monitor as up. Backlogs arrive oldest first,
+//! so they don't show the target's current state.
 
 use super::MonitorSnapshot;
 use crate::correlation::{BEHIND_MS, Evaluation, RegionState, RegionView, Verdict};
 use crate::time::{TimeDelta, Timestamp};
 
-/// A backlog is still arriving if its newest batch is younger than this, ms.
+/// A backlog is considered to still be arriving for this long after its latest batch.
 pub const ARRIVING_MS: TimeDelta = TimeDelta::from_secs(10);
 
-/// Whether an unknown monitor would be up only by results that newer ones are about to follow.
-/// The end of an outage is left to the record, which its notification waits for.
+/// Returns `true` if a monitor would go from `unknown` to `up` based only on a backlog that is
+/// still arriving.
+///
+/// Outages are exempt, because their recovery notification already waits for the verdict history.
 pub(super) fn is_catching_up(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,

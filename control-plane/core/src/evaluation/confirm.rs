@@ -1,11 +1,11 @@
-//! Decides which monitors request confirmation checks, because one of their regions began to fail.
+//! Decides which monitors get confirmation checks after one of their regions starts failing.
 //!
-//! A confirmation is one round of checks in every region of a monitor. If several regions
-//! begin to fail, one confirmation is enough. The first region that may request it does, because
-//! the agent of another may be distrusted or may have reached its limit.
+//! A confirmation is one round of checks in all of a monitor's regions, so one is enough even if
+//! several regions start failing. The failing regions are tried in turn, because a region's agent
+//! may be distrusted or rate limited.
 //!
-//! Each new confirmation counts towards the limits of the next. So a batch with a thousand first
-//! failures requests no more confirmations than a thousand batches with one each.
+//! Each new confirmation immediately counts towards the rate limits. One batch with a thousand
+//! first failures therefore triggers no more confirmations than a thousand batches with one each.
 
 use super::{FailureStreak, MonitorChanges, Rechecks, WatchedMonitor};
 use crate::correlation::Evaluation;
@@ -19,12 +19,12 @@ use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::limits::BURST_LIFE;
 use std::collections::BTreeMap;
 
-/// The recent confirmations of one organisation, and the agents that can run new ones.
+/// An organisation's recent confirmations, and the agents available to run more.
 #[derive(Debug, Clone, Default)]
 pub struct ConfirmationBudget {
-    /// How many confirmations were requested recently, by the agent that failed and the host.
+    /// Recent confirmations, as `(triggering agent ID, target host, count)`.
     pub recent: Vec<(String, String, u32)>,
-    /// Each monitor's newest confirmation of a failure, with the revision that it checked.
+    /// The latest failure confirmation and the revision that it checked, keyed by monitor ID.
     pub newest: BTreeMap<MonitorId, (i64, Last)>,
     pub targets: Vec<ConfirmationTarget>,
 }
@@ -46,21 +46,22 @@ pub struct NewConfirmation {
     pub id: ConfirmationId,
     pub monitor_id: MonitorId,
     pub revision: i64,
-    /// The region whose failure requests it, and the agent that saw the failure.
+    /// The region whose failure triggered the confirmation. `agent_id` is the agent that reported
+    /// the failure.
     pub region_id: RegionId,
     pub agent_id: String,
     /// The host that the monitor checks (`MonitorSpec::asked_host`).
     pub host: String,
-    /// A region stops after this many checks without a success.
+    /// Each region stops after this many failed checks.
     pub failures: u32,
     pub asked_at: Timestamp,
     pub expires_at: Timestamp,
 }
 
-/// A confirmation, with its regions and their agents.
+/// A confirmation and the `(region ID, agent ID)` pairs that will run it.
 type Round = (NewConfirmation, Vec<(RegionId, String)>);
 
-/// A failure that requests no confirmation.
+/// A failure for which no confirmation was requested.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SkippedConfirmation {
     pub monitor_id: MonitorId,
@@ -76,7 +77,7 @@ pub struct Confirmations {
     pub skipped: Vec<SkippedConfirmation>,
 }
 
-/// Decides about all monitors of one organisation that were evaluated together.
+/// Plans confirmations for a batch of evaluated monitors from one organisation.
 pub fn confirm<'a>(
     evaluated: impl Iterator<Item = (&'a WatchedMonitor, &'a MonitorChanges)>,
     mut budget: ConfirmationBudget,
@@ -96,6 +97,7 @@ pub fn confirm<'a>(
                 }
             }
         });
+
         let again = || changes.is_recheck_due.then(|| budget.recheck(monitor, new_id, now))?;
         if let Some((confirmation, regions)) = asked.or_else(again) {
             budget.recent.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
@@ -113,14 +115,16 @@ pub fn confirm<'a>(
 }
 
 impl ConfirmationBudget {
-    /// Whether the limits allow a round that these `changes` may request. It needs only the field `recent`.
+    /// Returns `true` if the rate limits allow a confirmation for `changes`. Only requires the
+    /// `recent` field to be loaded.
     pub fn has_room(&self, monitor: &WatchedMonitor, changes: &MonitorChanges) -> bool {
         let host = monitor.spec.asked_host();
         changes.streaks.iter().any(|it| self.recent(&it.agent_id, &host).reached_limit().is_none())
             || (changes.is_recheck_due && self.rechecks(monitor) == Rechecks::Possible)
     }
 
-    /// It needs only the field `recent`.
+    /// Returns whether the rate limits allow rechecking `monitor`. Only requires the `recent` field
+    /// to be loaded.
     pub fn rechecks(&self, monitor: &WatchedMonitor) -> Rechecks {
         match self.recent(RECHECK_ORIGIN, &monitor.spec.asked_host()).allows_recheck() {
             true => Rechecks::Possible,
@@ -152,6 +156,7 @@ impl ConfirmationBudget {
             streak_began: streak.began_at,
             recent: self.recent(&streak.agent_id, &spec.asked_host()),
         };
+
         let failures = match ask(&input, now) {
             Decision::Skip(reason) => return Err(reason),
             Decision::Ask { failures, .. } => failures,
@@ -160,7 +165,7 @@ impl ConfirmationBudget {
         self.round(monitor, (origin, failures), new_id, now).ok_or(SkipReason::NobodyToAsk)
     }
 
-    /// One more check from every region, if the limits allow it.
+    /// Plans one extra check in every region, if the rate limits allow it.
     fn recheck(
         &self,
         monitor: &WatchedMonitor,
@@ -172,7 +177,8 @@ impl ConfirmationBudget {
         is_allowed.then(|| self.round(monitor, (None, 1), new_id, now))?
     }
 
-    /// `origin`: the region whose failure requests it, and its agent. `None` without any agent.
+    /// Builds a confirmation round, or returns `None` if no agent can run it. `origin` is the
+    /// region and agent whose failure triggered the round.
     fn round(
         &self,
         monitor: &WatchedMonitor,
@@ -200,7 +206,8 @@ impl ConfirmationBudget {
 
     fn last(&self, monitor: &WatchedMonitor) -> Option<Last> {
         let (revision, last) = self.newest.get(&monitor.monitor_id)?;
-        // A confirmation of another revision confirms nothing about this one.
+        // A confirmation for another revision says nothing about this revision, so don't treat it
+        // as active.
         Some(Last { active: last.active && *revision == monitor.revision, ..*last })
     }
 
@@ -216,14 +223,14 @@ impl ConfirmationBudget {
         }
     }
 
-    /// The regions of `monitor` whose agents support confirmations.
+    /// Returns the region and agent IDs of the monitor's agents that support confirmations.
     fn regions(&self, monitor: &WatchedMonitor) -> Vec<(RegionId, String)> {
         let able = |to: &&ConfirmationTarget| {
             (to.monitor_id, to.revision) == (monitor.monitor_id, monitor.revision)
                 && to.capabilities.iter().any(|word| word == BURST_CAPABILITY)
         };
-        let able = self.targets.iter().filter(able);
-        able.map(|to| (to.region_id, to.agent_id.clone())).collect()
+        let capable = self.targets.iter().filter(able);
+        capable.map(|target| (target.region_id, target.agent_id.clone())).collect()
     }
 }
 

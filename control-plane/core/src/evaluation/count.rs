@@ -1,4 +1,4 @@
-//! Counts the reports of one region.
+//! Updates a region's state from its reports.
 
 use super::Outdated;
 use crate::correlation::{
@@ -10,21 +10,21 @@ use crate::ids::RegionId;
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// A region's state after its reports.
+/// The result of applying reports to a region's state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Counted {
-    /// `None`: steadily up, or no data yet.
+    /// The new state row, or `None` if the region is steadily up or has no data yet.
     pub row: Option<StateRow>,
-    /// When the region's present failures began, if a report may request confirmation checks.
-    /// `None` if the last report ended the failures.
+    /// When the current failure streak started, if any report qualifies for a confirmation. `None`
+    /// if the last report ended the streak.
     pub streak_began_at: Option<Timestamp>,
-    /// The row with which the region recovered, if a further success has deleted it again.
+    /// The state row at the time of recovery, if a later success has already deleted the row.
     pub recovered: Option<StateRow>,
-    /// Since when the reports may have changed the region's record.
+    /// The part of the verdict history that these reports may have invalidated.
     pub outdated: Option<Outdated>,
 }
 
-/// Counts the `reports` of one region into its `row`. They may come in any order.
+/// Applies a region's `reports`, which may be in any order, to its state `row`.
 pub fn count_reports(
     (revision, thresholds): (i64, Thresholds),
     row: Option<StateRow>,
@@ -39,32 +39,38 @@ pub fn count_reports(
     let (mut asks, mut recovered, mut outdated) = (false, None, None);
     let state = |counter: &StreakCounter| counter.row().map_or(RegionState::Up, |row| row.state);
     let mut newest_at =
-        counter.row().map_or(newest_before.map(|it| it.started_at), |it| it.newest_at);
+        counter.row().map_or(newest_before.map(|check| check.started_at), |row| row.newest_at);
+
     for report in reports {
         let (before, newest_slot) = (state(&counter), counter.newest_slot());
         counter.step(report, now);
         let SlotReport::Check(check) = report else { continue };
         first_started_at.get_or_insert(check.started_at);
+
         let changed = counter.row().filter(|row| row.state != before);
         if let Some(row) = changed {
             let from = row.since.unwrap_or(check.started_at);
             outdated = Outdated { from, is_late: false }.and(outdated);
             recovered = (row.state == RegionState::Up).then(|| row.clone());
         }
-        // Scheduled checks follow each other. Otherwise new results have overtaken a backlog.
+
+        // Scheduled checks normally arrive in consecutive slots. A gap means that new results were
+        // sent ahead of a backlog.
         let is_next = |slot: i64| slot == i64::MIN || (0..=1).contains(&(check.slot - slot));
         if check.confirmation.is_none() && !newest_slot.is_none_or(is_next) {
             let from = newest_at.map_or(check.started_at, |at| at.min(check.started_at));
             outdated = Outdated { from, is_late: true }.and(outdated);
         }
         newest_at = newest_at.max(Some(check.started_at));
-        // A failed confirmation check does not request further ones.
+
+        // A failed confirmation check never triggers another confirmation.
         let CheckReport { confirmation: None, started_at, .. } = check else { continue };
         let failures = counter.row().map_or(0, |row| row.failures);
         asks |= failing_since(counter.row()).is_some_and(|began| {
             confirmation::may_ask(failures, thresholds.fail_after, began, *started_at)
         });
     }
+
     let row = counter.into_row();
     let streak_began_at = failing_since(row.as_ref()).filter(|_| asks);
     let recovered =
@@ -74,7 +80,7 @@ pub fn count_reports(
     Counted { row, streak_began_at, recovered, outdated }
 }
 
-/// Counts the `reports` of a monitor's regions for its failure rate, and applies that to `seats`.
+/// Feeds `reports` into failure rate detection, and applies the result to `regions`.
 pub fn count_for_rate<'a>(
     recent: &mut RecentChecks,
     (spec, seats): (&MonitorSpec, &mut [MonitorRegion]),
@@ -89,6 +95,7 @@ pub fn count_for_rate<'a>(
         reports.filter_map(|(region_id, report)| Some((region_id, report.check()?))).collect();
     checks.retain(|(id, check)| now - check.started_at <= HISTORY_AFTER_MS && counts(*id));
     checks.sort_by_key(|(_, check)| check.started_at);
+
     let rule = RateRule::of(spec, seats);
     recent.expire(rule.as_ref(), now);
     if let Some(rule) = &rule {
@@ -97,7 +104,8 @@ pub fn count_for_rate<'a>(
     recent.apply(seats);
 }
 
-/// The row of a region whose first check after an edit succeeded. `None` if it did not fail before.
+/// Builds the recovery row for a region whose first check after an edit succeeded. Returns `None`
+/// if the region wasn't failing before the edit.
 fn recovered_by_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Option<StateRow> {
     let since = row.streak_began.filter(|_| row.successes > 0).or(Some(started_at));
     let (state, reason, message) = (RegionState::Up, None, None);
@@ -115,9 +123,9 @@ fn recovered_by_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Opt
     })
 }
 
-/// When the present failures began, unless they are inconclusive.
+/// Returns when the current failure streak started, unless its failures are inconclusive.
 fn failing_since(row: Option<&StateRow>) -> Option<Timestamp> {
     let row = row.filter(|row| row.failures > 0)?;
     let inconclusive = row.reason.as_deref().is_some_and(is_inconclusive);
-    row.streak_began.filter(|_| !inconclusive)
+    if inconclusive { None } else { row.streak_began }
 }

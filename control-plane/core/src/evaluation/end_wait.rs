@@ -1,7 +1,8 @@
-//! Ends the wait of a flapping incident because a person asks for it.
+//! Resolves a flapping incident at a user's request, without waiting for it to settle.
 //!
-//! It is an ordinary evaluation without the wait. So only a proof ends the incident, and its span and
-//! its all-clear are the same as after the wait.
+//! This runs a normal evaluation that skips the settling period. Proof of recovery is still
+//! required, and the incident's duration and recovery notification are the same as if it had
+//! settled.
 
 use super::evaluate::{begins_to_fail, evaluate_for};
 use super::{MonitorChanges, MonitorSnapshot};
@@ -9,7 +10,7 @@ use crate::correlation::Verdict;
 use crate::incident::Change;
 use crate::time::{TimeDelta, Timestamp};
 
-/// Why the incident stays open.
+/// The reason why an incident couldn't be resolved early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum WaitRefusal {
     #[error("the incident is not flapping; it resolves by itself when its subject recovers")]
@@ -20,7 +21,8 @@ pub enum WaitRefusal {
     NoData,
 }
 
-/// The changes that resolve the monitor's incident. `by` names the person.
+/// Returns the changes that resolve the monitor's flapping incident on behalf of the user
+/// `resolved_by`.
 pub fn end_wait(
     snapshot: &mut MonitorSnapshot,
     by: &str,
@@ -33,11 +35,13 @@ pub fn end_wait(
     if begins_to_fail(&snapshot.monitor) {
         return Err(WaitRefusal::Failing);
     }
+
     let changes = evaluate_for(snapshot, &[], (group_wait_ms, Some(by.to_owned())), now);
     let end = changes.change.as_ref().map(Change::details).and_then(|details| details.end);
     if end.is_some_and(|end| end.reason.is_none()) {
         return Ok(changes);
     }
+
     let fails = changes.input.is_some_and(|input| {
         let vote = input.evaluation;
         vote.down + vote.degraded > 0 || matches!(vote.verdict, Verdict::Down | Verdict::Degraded)

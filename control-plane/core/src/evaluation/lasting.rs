@@ -1,4 +1,4 @@
-//! Counts the results of an outage that only goes on, without an evaluation.
+//! A fast path that applies the results of an ongoing outage without evaluating the monitor.
 
 use super::{Counted, LONGEST_UNCHANGED_MS, count_reports};
 use crate::correlation::{RegionState, SlotReport, StateRow, Thresholds};
@@ -7,7 +7,7 @@ use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 
-/// A monitor that is down, and for which [`super::unchanged_until`] has found a time.
+/// An outage that [`super::unchanged_until`] has found to need no evaluation before `until`.
 #[derive(Debug, Clone)]
 pub struct LastingOutage {
     pub until: Timestamp,
@@ -15,8 +15,8 @@ pub struct LastingOutage {
 }
 
 impl LastingOutage {
-    /// Counts reports that only repeat what their region has seen. `None` if one is news, so that the
-    /// monitor must be evaluated.
+    /// Applies reports that only repeat the region's previous result. Returns `None` if any report
+    /// differs, in which case the monitor needs a full evaluation.
     pub fn repeat(
         &self,
         (region_id, revision): (RegionId, i64),
@@ -24,9 +24,11 @@ impl LastingOutage {
         reports: &[SlotReport],
         now: Timestamp,
     ) -> Option<Counted> {
-        // A region that stays down and fresh crosses none of the monitor's own thresholds.
+        // The monitor's real thresholds don't matter, because a region that stays down with fresh
+        // data can't cross any of them.
         const ANY: Thresholds =
             Thresholds { fail_after: 1, recover_after: 1, stale_after_ms: TimeDelta::MAX };
+
         let repeats = |report: &SlotReport| match row.zip(report.check()) {
             None => report.is_plain(),
             Some((row, check)) => {
@@ -39,6 +41,7 @@ impl LastingOutage {
                     })
             }
         };
+
         let goes_on = (now..=now + LONGEST_UNCHANGED_MS).contains(&self.until)
             && self.recent.ignores_repetition(region_id, row.is_some())
             && reports.iter().all(repeats);

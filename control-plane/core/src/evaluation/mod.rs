@@ -1,13 +1,13 @@
-//! Steps 5 and 6 for one monitor: from its regions' reports to its verdict and incident.
+//! Evaluates one monitor, turning its regions' reports into a verdict and an incident (steps 5 and
+//! 6).
 //!
-//! 1. [`count_reports`] counts the reports of a region into its state.
-//! 2. [`evaluate()`] does this for every region, computes the verdict, and asks the incident planner
-//!    for the change.
-//! 3. [`confirm()`] requests confirmation checks from all regions of a monitor when one begins to
-//!    fail, and when [`plan_recheck`] says that they should check again.
+//! 1. [`count_reports`] updates a region's state from its reports.
+//! 2. [`evaluate()`] does so for every region, computes the verdict and runs the incident planner.
+//! 3. [`confirm()`] requests confirmation checks in all regions when a region starts failing, or
+//!    when [`plan_recheck`] finds that a recheck is due.
 //!
-//! The control plane and the simulator load a [`MonitorSnapshot`], call these functions and write
-//! the [`MonitorChanges`] in one transaction that holds the monitor's lock.
+//! The control plane and the simulator load a [`MonitorSnapshot`], call these functions and store
+//! the [`MonitorChanges`], all in one transaction that holds the monitor's lock.
 
 mod backlog;
 mod confirm;
@@ -50,49 +50,51 @@ pub use vote::vote;
 pub struct WatchedMonitor {
     pub monitor_id: MonitorId,
     pub revision: i64,
-    /// When the monitor was last changed. `None`: never.
+    /// When the monitor was last edited, if ever.
     pub revised_at: Option<Timestamp>,
     pub spec: Arc<MonitorSpec>,
-    /// Sorted by region name. `recent` is applied to them.
+    /// The monitor's regions, sorted by name, with the failure rates from `recent_checks` applied.
     pub seats: Vec<MonitorRegion>,
     pub recent: RecentChecks,
 }
 
-/// A monitor's verdict, as it is stored.
+/// A monitor's stored verdict and related state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MonitorState {
     pub monitor_id: MonitorId,
-    /// Increases with each change.
+    /// Incremented on every change.
     pub generation: i64,
     pub verdict: Verdict,
-    /// `None` while nothing fails. A monitor with a scope is evaluated in every round.
+    /// How widespread the failure is, or `None` if no region is failing. Monitors with a scope are
+    /// evaluated in every round.
     pub scope: Option<Scope>,
     pub since: Timestamp,
-    /// When its incidents last opened or resolved, the oldest first.
+    /// Recent times at which the monitor's incidents opened or resolved, oldest first.
     pub turns: Vec<Turn>,
-    /// The monitor flaps, so its incident does not resolve before this time.
+    /// The earliest time at which the incident may resolve, if the monitor is flapping.
     pub settle_until: Option<Timestamp>,
-    /// When the outage of its open incident ended.
+    /// When the outage ended, if its incident is still open.
     pub recovered_at: Option<Timestamp>,
     pub recheck: Option<Recheck>,
 }
 
 impl MonitorState {
-    /// Whether the monitor is up, and nothing waits that time or a success could change.
+    /// Returns `true` if the monitor is up, and neither a successful check nor the passage of time
+    /// can change its state.
     pub fn is_steady(&self) -> bool {
         self.verdict == Verdict::Up && self.scope.is_none() && self.settle_until.is_none()
     }
 }
 
-/// Everything that a decision about one monitor depends on.
+/// All the state needed to evaluate one monitor.
 #[derive(Debug, Clone)]
 pub struct MonitorSnapshot {
     pub monitor: WatchedMonitor,
     pub state: MonitorState,
-    /// The open incident that follows the verdict.
+    /// The open incident that tracks the monitor's verdict, if any.
     pub incident: Option<Open>,
-    /// Until when results could not arrive or were still arriving: the end of our own absence, or
-    /// the newest batch of a backlog. The wait for missing data begins no earlier.
+    /// The time until which results were delayed: the end of control plane downtime, or the arrival
+    /// of the latest backlog batch. The timeout for missing data doesn't start before this time.
     pub delayed_until: Option<Timestamp>,
 }
 
@@ -101,59 +103,62 @@ pub struct MonitorSnapshot {
 pub struct RegionReports {
     pub region_id: RegionId,
     pub reports: Vec<SlotReport>,
-    /// The newest check that was stored before these reports.
+    /// The latest check that was stored before these reports.
     pub newest_before: Option<Newest>,
-    /// The agent that reported something other than a plain success.
+    /// The agent that sent a non-routine report, such as a failure.
     pub failing_agent: Option<String>,
 }
 
-/// What to write.
+/// The changes to store after evaluating a monitor.
 #[derive(Debug, Clone, Default)]
 pub struct MonitorChanges {
-    /// States of regions. `None`: the row is deleted, because the region is steadily up.
+    /// Updated state rows by region ID. `None` deletes the row, because the region is steadily up.
     pub rows: Vec<(RegionId, Option<StateRow>)>,
     pub streaks: Vec<FailureStreak>,
     pub state: Option<MonitorState>,
-    /// The input of the incident planner, stored as evidence for `change`. A disabled monitor has
-    /// none: it keeps its region states, but gets no verdict.
+    /// The incident planner's input, stored as evidence for `change`. This is `None` for a disabled
+    /// monitor, which keeps its region states but gets no verdict.
     pub input: Option<Input>,
     pub change: Option<Change>,
     /// When the failure ended, if `change` resolves the incident.
     pub recovered_at: Option<Timestamp>,
-    /// An edit or a backlog may have hidden that time, so its notification waits for the record.
+    /// Whether an edit or a backlog may have obscured the recovery time. If so, the recovery
+    /// notification waits for the verdict history to be recalculated.
     pub is_recovery_uncertain: bool,
-    /// An outage has ended, and a warning is open or due. Evaluate the monitor again for that.
+    /// Whether the monitor must be evaluated again, because its outage has ended but a warning is
+    /// still open or due.
     pub has_warning_left: bool,
     pub outdated: Option<Outdated>,
     pub recent: Option<RecentChecks>,
-    /// Its regions should check again now.
+    /// Whether the monitor's regions should run a recheck now.
     pub is_recheck_due: bool,
 }
 
 impl MonitorChanges {
-    /// Whether [`confirm()`] may request checks because of them.
+    /// Returns `true` if these changes could cause [`confirm()`] to request checks.
     pub fn may_ask(&self) -> bool {
         self.is_recheck_due || !self.streaks.is_empty()
     }
 }
 
-/// A monitor's record must be computed again.
+/// Marks a monitor's verdict history for recalculation, starting at `from`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outdated {
     pub from: Timestamp,
-    /// Results came late or out of order, so the live verdict may have missed an outage.
+    /// Whether results arrived late or out of order, so that the live verdict may have missed an
+    /// outage.
     pub is_late: bool,
 }
 
 impl Outdated {
-    /// Both as one.
+    /// Combines two outdated ranges into one that covers both.
     pub fn and(self, other: Option<Self>) -> Option<Self> {
         let other = other.unwrap_or(self);
         Some(Self { from: self.from.min(other.from), is_late: self.is_late || other.is_late })
     }
 }
 
-/// A region that began to fail, or failed again soon after, in a scheduled check.
+/// A recently started streak of failed scheduled checks in one region.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureStreak {
     pub region_id: RegionId,

@@ -1,13 +1,14 @@
-//! Asks instead of waiting for the next interval: while a monitor is down, and while its failures
-//! are unconfirmed or scattered.
+//! Schedules extra checks between intervals while a monitor is down, or has unconfirmed or
+//! intermittent failures.
 //!
-//! | when | regions check again |
+//! | Situation | Recheck delay |
 //! |---|---|
-//! | it is down, or a failure of a slow monitor got no confirmation | after 10 s, 20 s, 40 s and so on |
-//! | a region has begun to recover, or an all-clear is in doubt | every 10 s |
-//! | more checks would show sooner that a failure rate begins or ends | every 20 s |
+//! | Down, or an unconfirmed failure with a long interval | 10 s, 20 s, 40 s and so on |
+//! | A region is recovering, or the recovery is uncertain | 10 s |
+//! | More checks would detect the start or end of a failure rate sooner | 20 s |
 //!
-//! Pauses as long as the interval are left to the scheduled checks.
+//! Rechecks stop once the delay reaches the monitor's interval, since scheduled checks then
+//! suffice.
 
 use super::vote::recovers;
 use super::{MonitorChanges, MonitorSnapshot, MonitorState};
@@ -20,23 +21,24 @@ use serde::{Deserialize, Serialize};
 
 const SCATTERED_MS: TimeDelta = RECHECK_MS.saturating_mul(2);
 
-/// When the regions of a monitor check again, and the pause before that.
+/// The time of a monitor's next recheck, and the delay that was used to schedule it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recheck {
     pub at: Timestamp,
     pub pause_ms: TimeDelta,
 }
 
-/// Whether the limits of confirmations leave room for checking a monitor again.
+/// Whether the confirmation rate limits allow a monitor to be rechecked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rechecks {
     Possible,
-    /// A timer would only end in a refusal. In a large outage, that costs several evaluations of each monitor.
+    /// A recheck would be rejected, so no timer is set. This saves several evaluations per monitor
+    /// in a large outage.
     Refused,
 }
 
 impl Rechecks {
-    /// Calls [`plan_recheck`], or removes the timer.
+    /// Calls [`plan_recheck`] if rechecks are available, and cancels the timer otherwise.
     pub fn plan(self, snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: Timestamp) {
         match self {
             Self::Possible => plan_recheck(snapshot, changes, now),
@@ -51,14 +53,15 @@ enum Pace {
     Every(TimeDelta),
 }
 
-/// Adds to the `changes` of an evaluation whether to check again now, and when next. Pass the
-/// result to [`confirm`](super::confirm()).
+/// Records in `changes` whether a recheck is due now, and schedules the next recheck. Pass
+/// `changes` to [`confirm`](super::confirm()) afterwards.
 pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: Timestamp) {
     let Some(input) = &changes.input else { return };
     let spec = &snapshot.monitor.spec;
     let interval = TimeDelta::from_std(spec.interval.0);
     let is_on = spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > RECHECK_MS;
     let after = |pause_ms: TimeDelta| Recheck { at: now.saturating_add(pause_ms), pause_ms };
+
     let before = snapshot.state.recheck;
     let next = pace(snapshot, &input.evaluation, interval).filter(|_| is_on).map(|pace| {
         let (first, longest) = match pace {
@@ -67,7 +70,7 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
         };
         match before {
             None => after(first),
-            // The pace has become quicker, or the clock was set back.
+            // Reschedule if the maximum delay has shrunk or the clock has moved backwards.
             Some(known) if known.pause_ms > longest || known.at - now > longest => after(longest),
             Some(known) if known.at > now || known.pause_ms >= interval => known,
             Some(known) => {
@@ -101,11 +104,14 @@ fn pace(
     if is_outage && evaluation.is_in_doubt {
         return Some(Pace::Every(RECHECK_MS));
     }
+
     let rule = RateRule::of(&monitor.spec, &monitor.seats).filter(|_| monitor.recent.is_watched());
     if rule.is_some_and(|rule| monitor.recent.wants_checks(&rule)) {
         return Some(Pace::Every(SCATTERED_MS));
     }
-    // A quicker monitor asks for its confirmation again with its next failure.
+
+    // Monitors with short intervals need no recheck, because their next failure retries the
+    // confirmation.
     let waits = interval_ms > ASK_AGAIN_MS && monitor.seats.iter().any(has_unconfirmed_failure);
     waits.then_some(Pace::Doubling)
 }

@@ -1,5 +1,5 @@
-//! An edit restarts the checks of a monitor. Until its regions have results again, the lack of them
-//! ends neither a verdict nor an incident.
+//! Handles the gap in results after an edit restarts a monitor's checks. The gap must not end a
+//! failing verdict or resolve an incident.
 
 use super::{MonitorSnapshot, WatchedMonitor};
 use crate::correlation::{
@@ -8,10 +8,10 @@ use crate::correlation::{
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
 
-/// How long after an edit the regions may need to start again, ms.
+/// How long regions may take to resume checking after an edit.
 const RESTART_MS: TimeDelta = TimeDelta::from_secs(90);
 
-/// Whether the verdict is unknown only because an edit has restarted the checks.
+/// Returns `true` if the verdict is only unknown because an edit has restarted the checks.
 pub(super) fn is_restarting(
     monitor: &WatchedMonitor,
     evaluation: &Evaluation,
@@ -20,7 +20,8 @@ pub(super) fn is_restarting(
     evaluation.verdict == Verdict::Unknown && restarting(monitor, evaluation, now).next().is_some()
 }
 
-/// Whether the incident would resolve, although a region that failed has only restarted.
+/// Returns `true` if the incident should stay open, because a region that was failing has restarted
+/// rather than recovered.
 pub(super) fn keeps_incident(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
@@ -37,19 +38,20 @@ pub(super) fn keeps_incident(
         && restarting(&snapshot.monitor, evaluation, now).any(failed)
 }
 
-/// Whether a recent edit may have kept results from the live verdict.
+/// Returns `true` if the monitor was edited so recently that the live verdict may have missed
+/// results.
 pub(super) fn was_edited(monitor: &WatchedMonitor, now: Timestamp) -> bool {
     is_edited_within(monitor, RESTART_MS, now)
 }
 
-/// The regions that have no data only because of a recent edit.
+/// Returns the regions that only lack data because of a recent edit.
 fn restarting<'a>(
     monitor: &WatchedMonitor,
     evaluation: &'a Evaluation,
     now: Timestamp,
 ) -> impl Iterator<Item = &'a RegionView> {
     let within = RESTART_MS.min(Thresholds::of(&monitor.spec).stale_after_ms);
-    // A job has no checks that restart.
+    // Heartbeat monitors have no checks to restart.
     let is_edited = monitor.spec.kind != Kind::Heartbeat && is_edited_within(monitor, within, now);
     evaluation.of(RegionState::Unknown).filter(move |region| {
         let reason = region.reason.as_deref().unwrap_or_default();

@@ -1,7 +1,8 @@
-//! Lets work wait while a failure or a recovery reaches the regions of a monitor one after the other.
+//! Defers work while a failure or recovery spreads across a monitor's regions.
 //!
-//! In a large outage, limits refuse most confirmations. So the regions change over a whole interval, and
-//! a warning or a record that is made after the first one would be made again after the next.
+//! In a large outage most confirmations are rate limited, so regions change state over a whole
+//! interval. Without a delay, warnings and verdict history would be redone after each region
+//! changes.
 
 use super::evaluate::begins_to_fail;
 use super::vote::recovers;
@@ -10,11 +11,14 @@ use crate::correlation::Verdict;
 use crate::incident::EventKind;
 use crate::time::{TimeDelta, Timestamp};
 
-/// The longest wait for other regions, ms.
+/// Maximum time to wait for the remaining regions to change state.
 const LONGEST_SPREAD_MS: TimeDelta = TimeDelta::from_mins(5);
 
-/// Until when other regions may follow. The notification of a new incident below the quorum waits
-/// until then. An outage never waits.
+/// Returns the time by which the other regions should have changed state, if a failure or recovery
+/// is spreading.
+///
+/// Also delays the notification for a new incident below the quorum until that time. Outage
+/// notifications are never delayed.
 pub fn wait_for_regions(
     monitor: &WatchedMonitor,
     changes: &mut MonitorChanges,

@@ -1,5 +1,5 @@
-//! Derives a monitor's stored state from an evaluation: its verdict, since when, and when its
-//! outage ended.
+//! Derives a monitor's stored state from an evaluation: the verdict, its start time, and the
+//! recovery time of any outage.
 
 use super::restart::is_restarting;
 use super::{MonitorSnapshot, MonitorState};
@@ -7,7 +7,7 @@ use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::Open;
 use crate::time::Timestamp;
 
-/// The monitor's state with the verdict of `evaluation`.
+/// Returns the monitor's state after applying `evaluation`.
 pub(super) fn next_state(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
@@ -17,6 +17,7 @@ pub(super) fn next_state(
     if state.verdict.gravity() > 0 && is_restarting(monitor, evaluation, now) {
         return state.clone();
     }
+
     let (verdict, scope) = (evaluation.verdict, evaluation.scope);
     let since = since(state, evaluation, now);
     let outage = incident.as_ref().filter(|open| open.widest_down.is_some());
@@ -43,13 +44,15 @@ fn since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) -> Times
     if evaluation.verdict.gravity() > state.verdict.gravity() {
         return evaluation.since.unwrap_or(now).max(state.since);
     }
-    // A better verdict never takes the time of a worse one.
+    // When the verdict improves, never backdate it into the period covered by the worse verdict.
     let since = evaluation.since.max(evaluation.end_of(state.verdict));
     since.filter(|since| *since > state.since).unwrap_or(now.max(state.since))
 }
 
-/// When the first region recovered that was down. `None` if the outage may go on: regions that
-/// were down and have lost their data could still make a quorum.
+/// Returns when the first of the down regions recovered.
+///
+/// Returns `None` if the outage may be ongoing, because regions that were down and now lack data
+/// could still complete a quorum.
 fn recovery(open: &Open, evaluation: &Evaluation, now: Timestamp) -> Option<Timestamp> {
     let was_down = |region: &&RegionView| {
         let mut before = open.regions.iter();
@@ -57,10 +60,12 @@ fn recovery(open: &Open, evaluation: &Evaluation, now: Timestamp) -> Option<Time
     };
     let unseen = evaluation.of(RegionState::Unknown).filter(was_down).count();
     let may_go_on = evaluation.down as usize + unseen >= evaluation.needed as usize;
+
     let recovered = evaluation.of(RegionState::Up).chain(evaluation.of(RegionState::Degraded));
     let first = recovered.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
     match evaluation.verdict {
-        Verdict::Unknown => first.filter(|_| !may_go_on),
+        Verdict::Unknown if may_go_on => None,
+        Verdict::Unknown => first,
         _ => first.or(Some(now)),
     }
 }

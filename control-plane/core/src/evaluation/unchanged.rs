@@ -1,6 +1,7 @@
-//! Finds until when time alone changes nothing about a monitor, so that nothing polls it meanwhile.
+//! Predicts how long a monitor's state will stay the same, so that it needn't be polled until then.
 //!
-//! It evaluates the monitor at later times. So it needs no list of the rules that depend on time.
+//! The prediction evaluates the monitor at future times, which avoids maintaining a list of
+//! time-dependent rules.
 
 use super::{MonitorChanges, MonitorSnapshot, Rechecks, evaluate};
 use crate::correlation::{MonitorRegion, RegionState, StateRow, Verdict};
@@ -8,9 +9,9 @@ use crate::incident::{EventKind, Open};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
 
-/// An outage that only goes on is evaluated at least this often, ms.
+/// Maximum time between evaluations of an ongoing outage.
 pub const LONGEST_UNCHANGED_MS: TimeDelta = TimeDelta::from_mins(10);
-/// How far ahead it looks, ms. The last step is only for such an outage.
+/// The future offsets at which to evaluate the monitor. The last is only used for ongoing outages.
 const STEPS_MS: [TimeDelta; 4] = [
     TimeDelta::from_secs(8),
     TimeDelta::from_secs(25),
@@ -18,8 +19,10 @@ const STEPS_MS: [TimeDelta; 4] = [
     LONGEST_UNCHANGED_MS,
 ];
 
-/// The time for a monitor that was evaluated with these `changes`. It holds while its agents keep reporting,
-/// and its assignments stay. `None` if it may change within seconds.
+/// Returns the time until which the monitor needs no evaluation after applying `changes`, or `None`
+/// if it may change within seconds.
+///
+/// Assumes that the agents keep reporting and that the assignments don't change.
 pub fn unchanged_until(
     snapshot: &MonitorSnapshot,
     changes: &MonitorChanges,
@@ -27,7 +30,8 @@ pub fn unchanged_until(
     now: Timestamp,
 ) -> Option<Timestamp> {
     let (monitor, state) = (&snapshot.monitor, changes.state.as_ref().unwrap_or(&snapshot.state));
-    // The region of a job is made for the time at which it is read.
+    // Heartbeat monitors can't be predicted, because their region state is computed for the time at
+    // which it is loaded.
     let is_job = monitor.spec.kind == Kind::Heartbeat;
     if is_job
         || state.verdict == Verdict::Unknown
@@ -36,11 +40,12 @@ pub fn unchanged_until(
     {
         return None;
     }
+
     let mut stored = MonitorSnapshot { state: state.clone(), ..snapshot.clone() };
     if let Some(change) = &changes.change {
         stored.incident = match (change.kind(), &snapshot.incident) {
             (EventKind::Resolved, _) => None,
-            // The snapshot has only one of its two incidents.
+            // The monitor now has two open incidents, but a snapshot can only represent one.
             (EventKind::Opened, Some(_)) => return None,
             (_, before) => Some(Open::after(before.as_ref(), change, now)),
         };
@@ -49,6 +54,7 @@ pub fn unchanged_until(
         let seats = stored.monitor.seats.iter_mut();
         seats.filter(|it| it.region_id == Some(*region_id)).for_each(|it| it.row.clone_from(row));
     }
+
     let is_steady =
         |seat: &MonitorRegion| seat.held.is_some() && (seat.row.is_none() || keeps_failing(seat));
     let goes_on = state.verdict == Verdict::Down && stored.monitor.seats.iter().all(is_steady);
@@ -63,16 +69,22 @@ fn is_unchanged(
     at: Timestamp,
 ) -> bool {
     for seat in &mut later.monitor.seats {
-        // Any other result than the same failure has the monitor evaluated.
-        seat.row.iter_mut().filter(|_| goes_on).for_each(|row| row.observed_at = Some(at));
-        seat.held.iter_mut().for_each(|held| held.complete_through = Some(at));
+        // Assume that the same failure repeats, since any other result triggers an evaluation
+        // anyway.
+        if goes_on && let Some(row) = &mut seat.row {
+            row.observed_at = Some(at);
+        }
+        if let Some(assignment) = &mut seat.held {
+            assignment.complete_through = Some(at);
+        }
     }
+
     let mut changes = evaluate(&mut later, &[], TimeDelta::ZERO, at);
     rechecks.plan(&later, &mut changes, at);
     changes.state.is_none() && changes.change.is_none() && !changes.is_recheck_due
 }
 
-/// Whether the region is down, and has failed in its newest complete slot.
+/// Returns `true` if the region is down and its latest completed slot failed.
 fn keeps_failing(seat: &MonitorRegion) -> bool {
     let Some((held, row)) = seat.held.as_ref().zip(seat.row.as_ref()) else { return false };
     let StateRow { state, revision, failures, newest_slot, .. } = *row;

@@ -10,20 +10,22 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use hyperverge_protocol::outcome::Reason;
 
 impl WatchedMonitor {
-    /// Evaluates the regions at `now`. `before` is the previous verdict.
+    /// Evaluates the monitor's regions at `now`, given the `previous` verdict.
     pub fn vote(&self, now: Timestamp, before: Verdict) -> Evaluation {
         vote(&self.seats, &self.spec, before, now)
     }
 
-    /// The verdict that a notification may rely on. It is unknown if it depends on regions that are
-    /// recovering.
+    /// Returns the verdict to use for notifications, which is `unknown` if the result depends on
+    /// regions that are still recovering.
     pub fn present_verdict(&self, now: Timestamp) -> Verdict {
         let kept = self.vote(now, Verdict::Down).verdict;
         if kept == self.vote(now, Verdict::Up).verdict { kept } else { Verdict::Unknown }
     }
 
-    /// A quorum of regions has failed a check that began at this time or later. `None` for a failure
-    /// rate, whose newest checks may be good.
+    /// Returns the latest time at or after which a quorum of regions started a failed check.
+    ///
+    /// Returns `None` if the verdict is due to a failure rate, because the latest checks may have
+    /// passed.
     pub fn failed_at(&self, now: Timestamp) -> Option<Timestamp> {
         let evaluation = self.vote(now, Verdict::Down);
         let rows = self.seats.iter().filter_map(|seat| seat.row.as_ref());
@@ -34,24 +36,28 @@ impl WatchedMonitor {
         (!evaluation.is_rate()).then(|| at.unwrap_or(Timestamp::UNIX_EPOCH))
     }
 
-    /// When a region last saw the target healthy.
+    /// Returns when any region last observed the target to be healthy.
     pub fn seen_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
         let stale_after_ms = Thresholds::of(&self.spec).stale_after_ms;
         let seats = self.seats.iter();
         let seen = seats.filter_map(|seat| last_observation(seat, stale_after_ms, now));
-        seen.filter(|seen| seen.failing_since.is_none()).map(|seen| seen.at).max()
+        seen.filter(|observation| observation.failing_since.is_none())
+            .map(|observation| observation.at)
+            .max()
     }
 
-    /// Since when results are missing, for a verdict that is unknown since `since`. Nothing is
-    /// missing before the first check was due.
+    /// Returns when results started to go missing, given that the verdict became unknown at
+    /// `since`. This is never before the first check was due.
     pub(super) fn missing_since(&self, since: Timestamp) -> Timestamp {
         let held = self.seats.iter().filter_map(|seat| seat.held.as_ref());
         held.map(|held| held.slots.due(held.first_slot)).fold(since, Timestamp::max)
     }
 }
 
-/// Computes the verdict of `seats`. A region that was down counts as down until `recover_after` of
-/// its checks succeed. This can prolong a verdict, but never cause one.
+/// Computes the verdict for `regions`.
+///
+/// A region counts as down until it passes `recover_after` checks. This can extend the `previous`
+/// verdict, but never causes a worse verdict.
 pub fn vote(
     seats: &[MonitorRegion],
     spec: &MonitorSpec,
@@ -64,11 +70,13 @@ pub fn vote(
     let rows = seats.iter().filter(is_down).filter_map(|seat| seat.row.as_ref());
     let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
     let failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
+
     let is_in_doubt = seats.iter().any(|seat| seat.rate == Some(RegionRate::InDoubt));
     let percent = seats.iter().find_map(|seat| match seat.rate {
         Some(RegionRate::Failing { percent, .. }) => Some(percent),
         _ => None,
     });
+
     Evaluation {
         percent,
         failed_at,
@@ -88,7 +96,8 @@ fn slow_at(
     let rows =
         slow.filter_map(|it| seats.iter().find(|seat| seat.region == it.region)?.row.as_ref());
     let newest = rows.filter(|row| (row.successes, row.failures) == (0, 0));
-    // After a time without data one check decides the state, and a first check is often slow.
+    // Ignore a single slow check after a gap in the data. It decides the region's state on its own,
+    // but first checks are often slow.
     let newest = newest.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
     newest.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
 }
@@ -100,7 +109,7 @@ fn count(
     now: Timestamp,
 ) -> Evaluation {
     let stale_after_ms = Thresholds::of(spec).stale_after_ms;
-    // A job is the only region of its monitor.
+    // A heartbeat monitor has a single region, which represents its job.
     let quorum = if spec.kind == Kind::Heartbeat { Quorum::Any } else { spec.policy.quorum };
     let votes = || seats.iter().map(|seat| seat.no_vote.is_none());
     let views = seats.iter().map(|seat| view(seat, stale_after_ms, now));
@@ -108,6 +117,7 @@ fn count(
     if !seats.iter().any(recovers) {
         return kept;
     }
+
     let present = seats.iter().map(|seat| {
         let view = view(seat, stale_after_ms, now);
         if !recovers(seat) || !matches!(view.state, RegionState::Down | RegionState::Degraded) {
@@ -124,6 +134,7 @@ fn count(
         }
     });
     let present = evaluate_votes(present.zip(votes()), quorum);
+
     let makes_more = kept.verdict.gravity() > before.gravity().max(present.verdict.gravity());
     let is_as_grave = present.verdict.gravity() > 0 && present.verdict == kept.verdict;
     match makes_more || is_as_grave {
@@ -134,7 +145,7 @@ fn count(
     }
 }
 
-/// Whether its newest checks succeeded, but too few for the region to be up again.
+/// Returns `true` if the region's latest checks passed, but not yet enough of them to be up.
 pub(super) fn recovers(seat: &MonitorRegion) -> bool {
     !matches!(seat.rate, Some(RegionRate::Failing { .. }))
         && seat.row.as_ref().is_some_and(|row| row.successes > 0 && row.state != RegionState::Up)

@@ -1,4 +1,4 @@
-//! Repeats a stored decision with the present planner.
+//! Replays a stored decision with the current planner.
 
 use super::planners::{self, Answer};
 use crate::correlation::{Scope, Verdict};
@@ -7,7 +7,7 @@ use crate::time::Timestamp;
 use crate::words::words;
 use serde_json::Value;
 
-/// An event of a timeline, as it is stored.
+/// A stored event from an incident's timeline.
 #[derive(Debug, Clone, Copy)]
 pub struct Stored<'a> {
     pub kind: &'a str,
@@ -18,23 +18,24 @@ pub struct Stored<'a> {
     pub evidence: &'a Value,
     /// The name of the incident's subject.
     pub subject: &'a str,
-    /// When the incident began.
+    /// When the incident started.
     pub started_at: Timestamp,
 }
 
-/// What the present planner decides.
+/// How the current planner's decision compares with the stored decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Replayed {
-    /// It decides the same.
+    /// The current planner makes the same decision.
     Same,
     Different,
     /// This version cannot use the stored evidence.
     Unknown,
-    /// No planner decided it: a person did, or it only follows from another decision.
+    /// No planner was involved, because the event was a user action or a consequence of another
+    /// decision.
     Nobody,
 }
 words!(
-    /// Whether this version decides the same.
+    /// Whether the current version makes the same decision from the stored evidence.
     Replayed as ReplayResult,
     "result of a replay",
     Same = "same",
@@ -43,20 +44,20 @@ words!(
     Nobody = "nobody"
 );
 
-/// The answer to [`decided_again`].
+/// The result of [`replay_decision`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decided {
     pub result: Replayed,
-    /// What differs, or why it is not known.
+    /// Describes the differences, or why the decision couldn't be replayed.
     pub with: Vec<String>,
 }
 
-/// The stored input of the planner for a monitor's incident, if there is one.
+/// Extracts the monitor incident planner's input from stored evidence, if present.
 pub fn asked(evidence: &Value) -> Option<Input> {
     planners::read(evidence.get("input")?)
 }
 
-/// Runs the present planner with the stored input.
+/// Runs the current planner on the stored input, and compares the result with the stored decision.
 pub fn decided_again(stored: &Stored<'_>) -> Decided {
     match stored.kind.parse() {
         Ok(EventKind::Acknowledged | EventKind::Unacknowledged | EventKind::Comment) => {
@@ -65,7 +66,7 @@ pub fn decided_again(stored: &Stored<'_>) -> Decided {
         Ok(EventKind::Paged | EventKind::Delayed | EventKind::Grouped)
             if stored.evidence.get("plan").is_some() =>
         {
-            answer(stored, planners::paging(stored.evidence, stored.at))
+            classify_output(stored, planners::paging(stored.evidence, stored.at))
         }
         Ok(EventKind::Paged | EventKind::Grouped) => nobody("it follows from another decision"),
         Ok(_)
@@ -80,7 +81,7 @@ pub fn decided_again(stored: &Stored<'_>) -> Decided {
         }
         Ok(_) => {
             let Some(input) = stored.evidence.get("input") else { return unknown(UNKNOWN) };
-            answer(stored, planners::change(input, stored))
+            classify_output(stored, planners::change(input, stored))
         }
         Err(_) => unknown("this version does not know such an event"),
     }
@@ -88,10 +89,10 @@ pub fn decided_again(stored: &Stored<'_>) -> Decided {
 
 const UNKNOWN: &str = "unknown evidence";
 
-fn answer(stored: &Stored<'_>, answer: Answer) -> Decided {
+fn classify_output(stored: &Stored<'_>, output: Answer) -> Decided {
     let different =
         |with: &str| Decided { result: Replayed::Different, with: vec![with.to_owned()] };
-    match answer {
+    match output {
         Answer::Same => Decided { result: Replayed::Same, with: Vec::new() },
         Answer::Changes(change) => compare(stored, &change),
         Answer::Otherwise(why) => different(why),
@@ -108,20 +109,24 @@ fn compare(stored: &Stored<'_>, change: &Change) -> Decided {
     let then_reasons: Option<Vec<String>> =
         reasons.and_then(|reasons| serde_json::from_value(reasons).ok());
     let now_reasons = then_reasons.as_ref().map(|_| change.reasons.join("; "));
+
     let decided = [
         ("kind", Some(stored.kind.to_owned()), Some(change.kind().to_string())),
         ("verdict", Some(stored.verdict.to_string()), Some(change.verdict.to_string())),
         ("scope", Some(stored.scope.to_string()), Some(change.scope.to_string())),
     ];
-    // A later version may put the same decision into other words.
+    // Differences in wording don't affect the result, because a later version may phrase the same
+    // decision differently.
     let worded = [
         ("summary", Some(stored.summary.to_owned()), Some(change.summary.clone())),
         ("reasons", then_reasons.map(|reasons| reasons.join("; ")), now_reasons),
     ];
+
     let differs = |(what, then, now): (&str, Option<String>, Option<String>)| {
         let said = |text: Option<String>| text.unwrap_or_else(|| "nothing".to_owned());
         (then != now).then(|| format!("{what}: {} then, {} now", said(then), said(now)))
     };
+
     let mut with: Vec<String> = decided.into_iter().filter_map(differs).collect();
     let result = if with.is_empty() { Replayed::Same } else { Replayed::Different };
     with.extend(worded.into_iter().filter_map(differs));

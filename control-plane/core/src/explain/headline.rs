@@ -1,26 +1,26 @@
-//! Describes an incident in one sentence, for a person who was woken at night.
+//! Summarises an incident in one sentence that an on-call engineer can take in at a glance.
 
 use crate::notification::DeliveryState;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
 
-/// The parts of the sentence.
+/// The facts that make up an incident's headline.
 #[derive(Debug, Clone)]
 pub struct HeadlineInput<'a> {
-    /// The newest summary of the incident.
+    /// The incident's latest summary.
     pub summary: &'a str,
     pub started_at: Timestamp,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
-    /// The numbers of the worst verdict, if there was one.
+    /// Describes the region counts at the incident's worst verdict, if any.
     pub arithmetic: Option<String>,
-    /// The notifications of its beginning, with their state.
+    /// The delivery status of each notification that announced the incident.
     pub notices: &'a [NoticeStands<'a>],
-    /// Why nobody was notified, or only with low priority, if that is known.
+    /// Why no notification, or only a low-priority notification, was sent, if known.
     pub nobody: Option<&'a str>,
 }
 
-/// A notification of the beginning, with its state.
+/// The delivery status of a notification that announced an incident.
 #[derive(Debug, Clone, Copy)]
 pub struct NoticeStands<'a> {
     /// The channel's name.
@@ -29,13 +29,13 @@ pub struct NoticeStands<'a> {
     pub made_at: Timestamp,
     pub settled_at: Option<Timestamp>,
     pub last_error: Option<&'a str>,
-    /// The name of the group's lead, if the notification came through the group.
+    /// The name of the group's lead, if the incident was announced as part of a group.
     pub through: Option<&'a str>,
-    /// Low priority: the monitor was not down by its quorum.
+    /// Whether the notification was low priority, because fewer regions than the quorum were down.
     pub quiet: bool,
 }
 
-/// Says what fails, since when, how that was decided, and who was notified.
+/// Describes what is failing, since when, how the verdict was reached and who was notified.
 pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
     let known = match input.started_at - input.opened_at {
         before if before > TimeDelta::ZERO => {
@@ -43,6 +43,7 @@ pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
         }
         after => format!("was detected {} later", elapsed(TimeDelta::ZERO.saturating_sub(after))),
     };
+
     let mut said = format!(
         "{}; it began at {} and {known}",
         input.summary.trim_end_matches('.'),
@@ -65,6 +66,7 @@ fn notifications(input: &HeadlineInput<'_>) -> String {
         let why = input.nobody.map(|why| format!(" ({why})")).unwrap_or_default();
         return format!("nobody was notified{why}");
     }
+
     let one = |notice: &NoticeStands<'_>| {
         let channel = notice.channel;
         let with = notice.through.map(|lead| format!(" with {lead}")).unwrap_or_default();
@@ -91,6 +93,7 @@ fn notifications(input: &HeadlineInput<'_>) -> String {
             }
         }
     };
+
     let mut said = input.notices.iter().map(one).collect::<Vec<_>>().join(", ");
     if let Some(why) = input.nobody.filter(|_| input.notices.iter().all(|notice| notice.quiet)) {
         said.push_str(&format!("; nobody was notified that it was down ({why})"));

@@ -1,15 +1,15 @@
-//! Explains in one clause what belonging to a group means for an incident.
+//! Describes how belonging to a group affects an incident's notifications.
 
 use crate::words::words;
 
 /// The role of an incident in its group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// Its notifications are those of the group.
+    /// The incident whose notifications cover the whole group.
     Lead,
-    /// People were notified of it with the group.
+    /// The incident was announced as part of the group.
     Member,
-    /// It depends on a monitor that is down, so its own notification waits.
+    /// The incident's own notification is suppressed, because it depends on a monitor that is down.
     Listed,
 }
 words!(
@@ -21,7 +21,8 @@ words!(
     Listed = "listed"
 );
 
-/// How people were notified of it. `lead`: the name of the subject that leads the group.
+/// Describes how users were notified of an incident with the given `role`. `lead` is the name of
+/// the group's lead subject.
 pub fn membership_clause(role: Role, lead: &str, paged: bool) -> String {
     match (role, paged) {
         (Role::Lead, true) => "its notifications include the whole group".to_owned(),

@@ -1,14 +1,15 @@
-//! Explains why people were notified, or why they were not.
+//! Explains why users were or weren't notified.
 //!
-//! - [`decided_again`] runs the present planner with the stored evidence, and says whether it still
-//!   decides the same.
-//! - [`votes()`] explains the state of each region.
-//! - [`incident_headline`] describes an incident in one sentence.
-//! - [`membership_clause`] says what its group means for an incident.
-//! - [`why_at`] says in one sentence why people were notified at a given time, or why not.
+//! - [`replay_decision`] runs the current planner on stored evidence and checks that the decision
+//!   is the same.
+//! - [`explain_votes`] explains the state of each region.
+//! - [`incident_headline`] summarises an incident in one sentence.
+//! - [`membership_clause`] describes how belonging to a group affects an incident.
+//! - [`explain_notification_state`] explains in one sentence why users were or weren't notified at
+//!   a given time.
 //!
-//! Another version may have written evidence that this one cannot read. Then the result is
-//! `unknown`, and the rest is still explained.
+//! Evidence written by another version may be unreadable. The replay result is then `unknown`, but
+//! everything else is still explained.
 
 mod decision;
 mod headline;

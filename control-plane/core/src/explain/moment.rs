@@ -1,4 +1,4 @@
-//! Says in one sentence why people were notified at a given time, or why not.
+//! Explains in one sentence why users were or weren't notified at a given time.
 
 use super::votes;
 use crate::correlation::{
@@ -10,41 +10,44 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 #[derive(Debug, Clone, Copy)]
 pub struct At<'a> {
     pub name: &'a str,
-    /// `None` while it was disabled or deleted, or before it was created.
+    /// The monitor's spec, or `None` if the monitor was disabled, deleted or not yet created.
     pub spec: Option<&'a MonitorSpec>,
-    /// `None`: the results of that time are deleted.
+    /// The evaluation at that time, or `None` if the results have since been deleted.
     pub evaluation: Option<&'a Evaluation>,
-    /// With the streaks, if they are known.
+    /// The monitor's regions, including their streaks where known.
     pub seats: &'a [MonitorRegion],
     pub notified: NotificationState<'a>,
 }
 
-/// How people had been notified by then.
+/// Whether and how users had been notified at a given time.
 #[derive(Debug, Clone, Copy)]
 pub enum NotificationState<'a> {
     /// No incident was open.
     NoIncident,
-    /// An incident was open, and people had been notified at this time.
+    /// An incident was open, and users were notified at time `at`.
     Paged { at: &'a str },
-    /// An incident was open, and its notification waited for this reason.
+    /// An incident was open, but its notification was being delayed.
     Waits { why: &'a str },
-    /// An incident was open, and only low-priority notifications had been sent. Below the quorum,
-    /// they go only to routes that name the scope. If the monitor is degraded or has too little
-    /// data, they go to its channels.
+    /// An incident was open, but only low-priority notifications had been sent.
+    ///
+    /// For failures below the quorum, these only go to routes that list the scope. If the monitor
+    /// is degraded or lacks data, they go to the monitor's channels.
     Quietly { at: &'a str },
-    /// An incident was open, and nobody was notified for this reason.
+    /// An incident was open, but no notification was sent.
     Nobody { why: &'a str },
 }
 
-/// One sentence, for people.
+/// Returns a sentence explaining why users had or hadn't been notified about `monitor`.
 pub fn why_at(at: &At<'_>) -> String {
     let name = at.name;
     let Some(spec) = at.spec else {
         return format!("No notification: {name} was disabled or did not exist.");
     };
     let Some(evaluation) = at.evaluation else { return forgotten(name, spec, at.notified) };
+
     let seen = seen(name, spec, evaluation, at.seats);
-    // If the monitor is up by its quorum, at most routes are notified. Otherwise its channels are.
+    // While the verdict is up, only routes can be notified. For other verdicts, the monitor's
+    // channels are notified.
     let is_up = evaluation.verdict == Verdict::Up;
     match at.notified {
         NotificationState::Quietly { at } if is_up => {
@@ -66,7 +69,8 @@ pub fn why_at(at: &At<'_>) -> String {
     }
 }
 
-/// Incidents are stored longer than results. What a job reported is listed elsewhere.
+/// Explains the notification state from incidents alone, which are retained for longer than
+/// results. Also used for heartbeat monitors, whose pings are listed elsewhere.
 fn forgotten(name: &str, spec: &MonitorSpec, notified: NotificationState<'_>) -> String {
     let known = match notified {
         NotificationState::NoIncident => format!("No notification: no incident of {name} was open"),
@@ -82,22 +86,23 @@ fn forgotten(name: &str, spec: &MonitorSpec, notified: NotificationState<'_>) ->
     format!("{known}. The results of that time are deleted.")
 }
 
-/// What the regions saw, and which of them had no data.
+/// Describes what the regions observed, and which regions had no data.
 fn seen(
     name: &str,
     spec: &MonitorSpec,
     evaluation: &Evaluation,
     seats: &[MonitorRegion],
 ) -> String {
-    let Evaluation { seats: all, needed, down, degraded, up, silent, .. } = *evaluation;
+    let Evaluation { seats: total, needed, down, degraded, up, silent, .. } = *evaluation;
     let place = |count: u32| {
-        // A job has no regions.
+        // Heartbeat monitors have no regions to mention.
         if spec.kind == Kind::Heartbeat {
             String::new()
         } else {
-            format!(" in {count} of {all} regions")
+            format!(" in {count} of {total} regions")
         }
     };
+
     let mut said = match evaluation.verdict {
         Verdict::Down => format!("{name} was down{}", place(down)),
         Verdict::Degraded => format!("{name} was degraded{}", place(down + degraded)),
@@ -105,9 +110,10 @@ fn seen(
             format!("{name} was down{}, and its quorum is {needed}", place(down))
         }
         Verdict::Up => format!("{name} was up{}", place(up)),
-        Verdict::Unknown if all == 0 => format!("no region checked {name}"),
+        Verdict::Unknown if total == 0 => format!("no region checked {name}"),
         Verdict::Unknown => format!("{name} had no data{}", place(silent)),
     };
+
     let clauses = rate(evaluation).into_iter().chain(without_data(evaluation));
     for clause in clauses.chain(streaks(spec, seats)) {
         said.push_str("; ");
@@ -116,20 +122,20 @@ fn seen(
     said
 }
 
-/// What the rule for the failure rate saw.
+/// Describes a detected or suspected failure rate, if any.
 fn rate(evaluation: &Evaluation) -> Option<String> {
     let of_rate = evaluation.regions.iter().find(|it| it.reason.as_deref() == Some(FAILURE_RATE));
     let doubt = "its failures were scattered, and too few checks had followed to rule out a rate";
     of_rate.and_then(|it| it.message.clone()).or(evaluation.is_in_doubt.then(|| doubt.to_owned()))
 }
 
-/// Explains the regions without data.
+/// Returns a clause for each region that had no data.
 fn without_data(evaluation: &Evaluation) -> impl Iterator<Item = String> {
     let votes = votes(&evaluation.regions).into_iter().filter(|vote| !vote.cast);
     votes.map(|vote| format!("region {} had no data ({})", vote.region, vote.why))
 }
 
-/// The regions that fail but are not down yet.
+/// Returns a clause for each region that is failing but not yet down.
 fn streaks(spec: &MonitorSpec, seats: &[MonitorRegion]) -> impl Iterator<Item = String> {
     let needed = Thresholds::of(spec).fail_after;
     seats.iter().filter_map(move |seat| {

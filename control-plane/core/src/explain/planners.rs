@@ -1,8 +1,8 @@
-//! Runs the present planners with the input that each of them stored.
+//! Reruns the planners on the inputs stored with their decisions.
 //!
-//! The shape of the input shows which planner it belongs to. To explain the decisions of another
-//! planner, store its serialisable input with them, read it here, and return what the planner
-//! decides now.
+//! The planner is identified by the shape of its input. To support another planner, store its
+//! serialised input with each decision, then deserialise it here and return the planner's current
+//! decision.
 
 use super::Stored;
 use crate::ids::RegionId;
@@ -16,16 +16,17 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// What the present planner decides, compared with the stored decision.
+/// The result of rerunning a planner on stored evidence.
 #[derive(Debug)]
 pub(super) enum Answer {
     Same,
-    /// It makes this change, which is still to be compared.
+    /// The planner produced a change, which the caller must compare with the stored event.
     Changes(Box<Change>),
     Otherwise(&'static str),
-    /// It changes nothing.
+    /// The planner produced no change.
     Nothing,
-    /// It cannot decide, because so many related incidents or agents are not stored.
+    /// The result is inconclusive, because the evidence omits this many related incidents or
+    /// agents.
     LeftOut(usize),
     /// This version cannot read the evidence.
     Unreadable,
@@ -35,7 +36,7 @@ pub(super) fn read<T: DeserializeOwned>(evidence: &Value) -> Option<T> {
     serde_json::from_value(evidence.clone()).ok()
 }
 
-/// The evidence of a decision about notifications.
+/// The evidence stored with a notification decision.
 #[derive(Debug, Deserialize)]
 struct Judged {
     input: crate::paging::Input,
@@ -44,7 +45,7 @@ struct Judged {
     left_out: usize,
 }
 
-/// Repeats a decision about notifications.
+/// Replays a notification decision.
 pub(super) fn paging(evidence: &Value, at: Timestamp) -> Answer {
     let Some(Judged { input, plan: then, left_out }) = read(evidence) else {
         return Answer::Unreadable;
@@ -59,7 +60,7 @@ pub(super) fn paging(evidence: &Value, at: Timestamp) -> Answer {
     }
 }
 
-/// Repeats a change of an incident.
+/// Replays the decision behind an incident change.
 pub(super) fn change(input: &Value, stored: &Stored<'_>) -> Answer {
     let Stored { subject, at, .. } = *stored;
     if let Some(input) = read::<Input>(input) {
@@ -79,7 +80,7 @@ fn changes(change: Change) -> Answer {
     Answer::Changes(Box::new(change))
 }
 
-/// The evidence of a monitor's incident that ended without a recovery.
+/// The evidence stored when a monitor's incident is closed without a recovery.
 #[derive(Debug, Deserialize)]
 struct Ended {
     name: Option<String>,
@@ -89,7 +90,7 @@ struct Ended {
     open: Open,
 }
 
-/// The evidence of a comparison of agents.
+/// The evidence stored when an agent loses or regains trust.
 #[derive(Debug, Deserialize)]
 struct Compared {
     vantage: vantage::Input,
@@ -109,13 +110,14 @@ impl Compared {
     fn again(self, stored: &Stored<'_>) -> Answer {
         let Self { vantage, left_out, then } = self;
         let now = vantage::plan(&vantage, stored.at);
-        // Notifications are not compared, so their values do not matter here.
+        // Notifications aren't compared, so their settings can be placeholders.
         let change = match then {
             Trust::Lost(then) => {
                 let is_it = |now: &&Fault| (now.subject, &now.id) == (then.subject, &then.id);
-                now.open.iter().find(is_it).and_then(|now| {
-                    // The stored counts include what the evidence leaves out.
-                    let fault = if left_out > 0 { &then } else { now };
+                now.open.iter().find(is_it).and_then(|current| {
+                    // Prefer the stored counts if the evidence was truncated, because they include
+                    // the omitted entries.
+                    let fault = if left_out > 0 { &then } else { current };
                     follow(
                         None,
                         distrusted(stored.subject, fault, TimeDelta::ZERO, stored.at),
@@ -134,7 +136,7 @@ impl Compared {
     }
 }
 
-/// The evidence of a region that went offline, or is online again.
+/// The evidence stored when a region goes offline or comes back online.
 #[derive(Debug, Deserialize)]
 struct Heard {
     liveness: liveness::Input,
@@ -177,7 +179,7 @@ impl Heard {
     }
 }
 
-/// The incident that an event ends, as far as the event shows it.
+/// Reconstructs as much of the open incident as possible from the event that resolved it.
 fn incident_of(stored: &Stored<'_>) -> Open {
     Open::new(stored.verdict, stored.scope, stored.started_at, stored.started_at)
 }

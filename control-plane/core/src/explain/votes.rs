@@ -5,7 +5,7 @@ use crate::notification::{in_words, phrase};
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// One region of a monitor.
+/// One region's contribution to a verdict, with an explanation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vote {
     pub region: String,
@@ -13,13 +13,13 @@ pub struct Vote {
     pub since: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
-    /// Whether it has data. A region without data still counts for the quorum.
+    /// Whether the region has data. Regions without data still count towards the quorum.
     pub cast: bool,
-    /// What it sees, or why it has no data, in one clause.
+    /// A clause describing what the region observed, or why it has no data.
     pub why: String,
 }
 
-/// Explains `regions` in their order.
+/// Explains the state of each region, preserving their order.
 pub fn votes(regions: &[RegionView]) -> Vec<Vote> {
     regions.iter().map(vote).collect()
 }
@@ -47,7 +47,7 @@ fn because(reason: Option<&str>) -> String {
     reason.map(|reason| format!(": {}", phrase(reason))).unwrap_or_default()
 }
 
-/// Why a region has no data.
+/// Describes why a region has no data.
 fn silence(reason: &str) -> String {
     let words = match reason {
         "unassigned" => "no agent can make this check",
@@ -60,8 +60,8 @@ fn silence(reason: &str) -> String {
         "agent_fault" => "its agent has trouble of its own",
         DISTRUSTED => "its agent is distrusted, because it fails what others see healthy",
         _ if reason.starts_with("policy") || reason.starts_with("unsupported") => in_words(reason),
-        // The region had no data or another state before, and has not failed or succeeded often
-        // enough since.
+        // Any other reason comes from a failed check, in a region whose streak is still too short
+        // to decide its new state.
         _ => return format!("too few checks so far, and the newest failed: {}", phrase(reason)),
     };
     words.to_owned()

@@ -1,24 +1,26 @@
-//! What the failed checks of a rate saw.
+//! Tracks the cause of the failures that make up a failure rate.
 
 use crate::correlation::CheckReport;
 use crate::notification::seen;
-use crate::time::{Timestamp};
-use hyperverge_protocol::{legacy};
+use crate::time::Timestamp;
+use hyperverge_protocol::legacy;
 use serde::{Deserialize, Serialize};
 
-/// How many of the newest failures must name a server, at most, before it is blamed.
+/// A backend server is blamed if it served all of the recent failures, looking back at most this
+/// many.
 const NODE_FAILURES: u32 = 20;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Cause {
-    /// What the newest failure saw.
+    /// Description of the latest failure.
     seen: String,
-    /// The server that it named, and how many failures in a row did.
+    /// The backend server that served the latest failure, if known.
     node: Option<String>,
+    /// Number of consecutive failures served by `node`.
     of_node: u32,
     failures: u32,
-    /// When the first success after the newest failure started.
+    /// Start time of the first success after the latest failure.
     pub(super) ended_at: Timestamp,
 }
 
@@ -35,7 +37,7 @@ impl Cause {
         (self.seen, self.node) = (seen(reason.unwrap_or("failure"), message, failure), node);
     }
 
-    /// `answers 502, always from web-3`.
+    /// Returns a description such as `answers 502, always from web-3`.
     pub(super) fn words(&self) -> String {
         match &self.node {
             Some(node) if self.of_node >= self.failures => {

@@ -1,4 +1,4 @@
-//! Counts one check.
+//! Records individual checks for failure rate detection.
 
 use super::rule::LONGEST_RUN;
 use super::window::{CHECKS, Run, Window};
@@ -8,33 +8,38 @@ use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 
-/// Without a rate, this many failures in a row are an outage if the region was healthy before.
+/// Number of consecutive failures that indicate an outage in a previously healthy region, when no
+/// failure rate is active.
 const OUTAGE_FAILURES: u32 = 4;
 const HEALTHY_CHECKS: u32 = 3;
-/// Fewer of both are enough if every region has them.
+/// If every region passes this many checks and then fails as many, that is enough to indicate an
+/// outage.
 const TOGETHER_CHECKS: u32 = 2;
-/// Good checks in a row, of all regions together, after which failures are forgotten.
+/// Number of consecutive successes, across all regions, after which past failures are discarded.
 const FORGOTTEN_AFTER: u32 = 60;
-/// A check that is further ahead comes from before the clock was set back, ms.
+/// A check further in the future than this means that the clock has moved backwards.
 const AHEAD_MS: TimeDelta = TimeDelta::from_secs(10);
 
 impl RecentChecks {
-    /// Counts a check of a region. Pass them in the order of their start, as far as it is known.
+    /// Records a check from a region. Where possible, call this in order of start time.
     pub fn count(&mut self, region_id: RegionId, check: &CheckReport, rule: &RateRule) {
         let fails = match check.outcome {
             Outcome::Ok | Outcome::Degraded => false,
             Outcome::Fail if !check.reason.as_deref().is_some_and(is_inconclusive) => true,
             _ => return,
         };
+
         let known = self.regions.get(&region_id).copied().unwrap_or_default();
         let is_extra = check.confirmation.is_some() && !self.episodes.is_empty();
         let matters = fails || known.run.is_some() || is_extra || self.is_watched();
         if !matters || !rule.voters.contains(&region_id) {
             return;
         }
+
         let at = check.started_at;
         if at <= known.checked_at {
-            // A check that hangs ends after the confirmation checks that started beside it.
+            // A check that hangs is reported after the confirmation checks that overlapped it, so
+            // accept late failures within the timeout.
             if fails && at < known.checked_at && known.checked_at - at <= rule.timeout_ms {
                 self.cause.add(check);
                 self.add_run(region_id, (at, 1), rule);
@@ -46,6 +51,7 @@ impl RecentChecks {
         if fails && known.run.is_some_and(|run| !run.is_counting()) {
             return;
         }
+
         self.derive_successes(at, rule);
         match fails {
             true => self.count_failure(region_id, check, rule),
@@ -53,14 +59,15 @@ impl RecentChecks {
         }
     }
 
-    /// Forgets regions without a vote, and what is too old or lies in the future. Without a rule,
-    /// it forgets everything.
+    /// Discards non-voting regions and any state that is too old or in the future. Discards
+    /// everything if `rule` is `None`.
     pub fn expire(&mut self, rule: Option<&RateRule>, now: Timestamp) {
         let Some(rule) = rule else { return *self = Self::default() };
-        // After a change of the target, no region has a vote for a moment.
+        // Keep the state if there are no voters, which happens briefly after the target changes.
         if rule.voters.is_empty() {
             return;
         }
+
         self.regions.retain(|region_id, _| rule.voters.contains(region_id));
         self.follow_voters(rule);
         for window in self.regions.values_mut() {
@@ -68,24 +75,29 @@ impl RecentChecks {
         }
         self.derived_until = self.derived_until.min(now + AHEAD_MS);
         self.episodes.retain(|episode| episode.began_at <= now + AHEAD_MS);
+
         let longest = rule.interval_ms.saturating_mul(i64::from(CHECKS));
-        // A region that has lost its data never ends its failures.
+        // Drop the failure runs of regions that stopped reporting, since no success will ever end
+        // them.
         let is_lost = |window: &Window| now - window.checked_at > longest.max(HISTORY_AFTER_MS);
         for window in self.regions.values_mut().filter(|window| is_lost(window)) {
             window.run.take_if(|run| run.is_counting());
         }
+
         let is_old = !self.episodes.is_empty() && now - self.cause.ended_at > longest;
         if self.rate.is_none() && is_old {
             self.forget();
         }
     }
 
-    /// Adds the successes that nobody has counted, because the monitor was not watched.
+    /// Adds the successes that went unrecorded while the monitor wasn't being tracked, based on
+    /// elapsed time.
     fn derive_successes(&mut self, at: Timestamp, rule: &RateRule) {
         if self.is_watched() || self.episodes.is_empty() {
             self.derived_until = self.derived_until.max(at);
             return;
         }
+
         let rounds = (at - self.derived_until).max(TimeDelta::ZERO) / rule.interval_ms;
         self.derived_until += rounds * rule.interval_ms;
         let rounds = u32::try_from(rounds).unwrap_or(CHECKS).min(CHECKS);
@@ -96,6 +108,7 @@ impl RecentChecks {
                 self.good_in_a_row += rounds;
             }
         }
+
         if self.has_been_good_for(FORGOTTEN_AFTER) {
             self.forget();
         }
@@ -107,6 +120,7 @@ impl RecentChecks {
         let is_fresh = at - window.checked_at <= rule.thresholds.stale_after_ms;
         let (began_at, before) =
             window.run.filter(|_| is_fresh).map_or((at, 0), |run| (run.began_at, run.failures));
+
         let usual = match window.good_in_a_row() >= HEALTHY_CHECKS {
             true => OUTAGE_FAILURES,
             false => LONGEST_RUN,
@@ -118,6 +132,7 @@ impl RecentChecks {
         (window.run, window.checked_at) = (Some(run), at);
         self.cause.add(check);
         self.ended_at = None;
+
         let is_everywhere = self.rate.is_none() && self.fails_everywhere(rule);
         let runs = self.regions.values_mut().filter_map(|window| window.run.as_mut());
         let outages: Vec<&mut Run> = runs.filter(|run| run.is_outage || is_everywhere).collect();
@@ -126,8 +141,8 @@ impl RecentChecks {
         }
     }
 
-    /// Whether all regions were healthy, and now fail together. If that comes again and again, the
-    /// monitor flaps.
+    /// Returns `true` if all regions went from healthy to failing together. If this happens
+    /// repeatedly, it is treated as flapping.
     fn fails_everywhere(&self, rule: &RateRule) -> bool {
         let fails = |it: &&Window| {
             it.good_in_a_row() >= TOGETHER_CHECKS
@@ -142,10 +157,12 @@ impl RecentChecks {
             self.add_run(region_id, (run.began_at, run.failures), rule);
             self.cause.ended_at = self.cause.ended_at.max(at);
         }
+
         let window = self.regions.entry(region_id).or_default();
         window.add_successes(1);
         window.checked_at = at;
         self.good_in_a_row = self.good_in_a_row.saturating_add(1);
+
         match self.rate {
             Some(_) => self.follow_rate(at, rule),
             None if self.episodes.is_empty() || self.has_been_good_for(FORGOTTEN_AFTER) => {
@@ -164,7 +181,7 @@ impl RecentChecks {
     ) {
         self.regions.entry(region_id).or_default().add_failures(failures);
         (self.good_in_a_row, self.needed) = (0, rule.needed);
-        // An agent's checks are not exactly one interval apart.
+        // Allow for jitter, because an agent's checks aren't exactly one interval apart.
         let apart = rule.episode_ms() - TimeDelta::from_millis(500);
         if self.episodes.last().is_none_or(|last| began_at - last.began_at >= apart) {
             let too_many = (self.episodes.len() + 1).saturating_sub(UNDECIDED_EPISODES.end);
@@ -173,13 +190,14 @@ impl RecentChecks {
         }
     }
 
-    /// Whether so many checks in a row have succeeded, and no failures go on that may still count.
+    /// Returns `true` if the last `checks` checks succeeded, and no ongoing failure run could still
+    /// count towards the rate.
     pub(super) fn has_been_good_for(&self, checks: u32) -> bool {
         let is_failing = |window: &Window| window.run.is_some_and(Run::is_counting);
         self.good_in_a_row >= checks && !self.regions.values().any(is_failing)
     }
 
-    /// Keeps only the failures that go on.
+    /// Clears all state except ongoing failure runs.
     pub(super) fn forget(&mut self) {
         let mut regions = std::mem::take(&mut self.regions);
         regions.retain(|_, window| window.run.is_some());

@@ -1,16 +1,18 @@
-//! Finds a failure rate: checks that keep failing now and then, in a quorum of regions.
+//! Detects an elevated failure rate, meaning that checks fail intermittently in a quorum of
+//! regions.
 //!
-//! [`RecentChecks`] takes a monitor's checks one by one. The live verdict, the record and replays
-//! all use it. A monitor goes through these stages:
+//! [`RecentChecks`] consumes a monitor's checks one at a time, and is shared by the live verdict,
+//! the verdict history and replays. A monitor moves through these stages:
 //!
-//! | stage | begins with | then |
+//! | Stage | Trigger | Behaviour |
 //! |---|---|---|
-//! | none | | Successes cost nothing: they are derived from the time that has passed. |
-//! | watched | a second episode of failures | Every check is counted. An all-clear waits while it is in doubt. |
-//! | rate | enough evidence (`evidence.rs`) | The regions that fail are degraded or down, until enough checks in a row succeed. |
+//! | Idle | | Successes aren't recorded, but are inferred from elapsed time |
+//! | Tracking | A second episode of failures | Every check is recorded, and recovery notifications wait while a failure rate is suspected |
+//! | Active | Enough evidence (see `evidence.rs`) | Failing regions are degraded or down until enough consecutive checks pass |
 //!
-//! Failures count when a success follows them. Too many in a row in a quorum of regions are an
-//! outage instead, and the streaks of [`crate::correlation`] decide about it.
+//! Failures only count towards the rate once a success follows them. A long run of failures in a
+//! quorum of regions is an outage instead, which is handled by the streaks in
+//! [`crate::correlation`].
 
 mod cause;
 mod count;
@@ -31,66 +33,68 @@ use window::Window;
 pub use rule::RateRule;
 pub use window::CHECKS;
 
-/// Good checks in a row, of all regions together, after which an all-clear is not in doubt.
+/// Number of consecutive successes, across all regions, that rule out a suspected failure rate.
 const DOUBT_CHECKS: u32 = 16;
-/// Episodes from which extra checks help to decide, and from which they have not helped.
+/// The range of episode counts in which extra checks can speed up detection. Beyond this range they
+/// have evidently not helped.
 const UNDECIDED_EPISODES: std::ops::Range<usize> = 3..12;
 
-/// What a monitor remembers of its recent checks. It is empty while none has failed.
+/// A monitor's recent check outcomes, used to detect failure rates. Empty until a check fails.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RecentChecks {
     regions: BTreeMap<RegionId, Window>,
-    /// The newest ones, in order.
+    /// The most recent failure episodes, oldest first.
     episodes: Vec<Episode>,
-    /// Of all regions together, since the newest failure that counts.
+    /// Number of successes across all regions since the last counted failure.
     good_in_a_row: u32,
-    /// Successes are derived from the time up to here.
+    /// The time up to which successes have been inferred from elapsed time.
     derived_until: Timestamp,
     cause: Cause,
     rate: Option<Rate>,
-    /// When the last rate ended, until another check fails.
+    /// When the last failure rate ended. Cleared by the next failure.
     ended_at: Option<Timestamp>,
-    /// The quorum at the newest failure that counts.
+    /// The quorum at the time of the last counted failure.
     needed: usize,
 }
 
-/// The failures that began within one round of checks, by the first of them.
+/// A group of failures that started within one round of checks, identified by its first failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Episode {
     began_at: Timestamp,
     region_id: RegionId,
 }
 
-/// A failure rate that lasts.
+/// An ongoing failure rate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Rate {
     since: Timestamp,
-    /// Of the recent checks of `regions`.
+    /// Percentage of recent checks that failed in `regions`.
     percent: u32,
     regions: BTreeSet<RegionId>,
     is_down: bool,
     /// When `is_down` last changed.
     state_since: Timestamp,
-    /// It lasts while so many regions fail. A new or a removed region is no reason to end it.
+    /// Number of regions that must be failing for the rate to stay active. Stored so that adding or
+    /// removing a region doesn't end the rate.
     #[serde(default)]
     needed: Option<usize>,
-    /// The regions with a vote whose checks have shown whether they fail too.
+    /// Voting regions that have run enough checks to show whether they are affected.
     #[serde(default)]
     decided: BTreeSet<RegionId>,
-    /// The other regions with a vote.
+    /// Voting regions that haven't yet run enough checks to show whether they are affected.
     #[serde(default)]
     undecided: BTreeSet<RegionId>,
 }
 
 impl RecentChecks {
-    /// Whether every check must be counted, also a plain success.
+    /// Returns `true` if every check must be recorded, including routine successes.
     pub fn is_watched(&self) -> bool {
         self.rate.is_some() || self.episodes.len() >= 2
     }
 
-    /// Whether failures are scattered, and too few checks have succeeded since to rule out a rate.
-    /// One region with a bad network is no sign of one.
+    /// Returns `true` if failures have been intermittent and too few checks have passed since to
+    /// rule out a failure rate. A single region with a bad network isn't enough.
     pub fn is_in_doubt(&self) -> bool {
         let fails = |it: &&Window| it.with_run().good_in_a_row() < DOUBT_CHECKS;
         self.rate.is_none()
@@ -100,7 +104,7 @@ impl RecentChecks {
             && self.regions.values().filter(fails).count() >= self.needed.min(2)
     }
 
-    /// Whether a few more checks would decide sooner that a rate begins or ends.
+    /// Returns `true` if extra checks would detect the start or end of a failure rate sooner.
     pub fn wants_checks(&self, rule: &RateRule) -> bool {
         match &self.rate {
             Some(rate) => self.good_in_a_row * rate.percent >= 300,
@@ -112,32 +116,35 @@ impl RecentChecks {
         }
     }
 
-    /// How many failures in a row are an outage in spite of the rate. `None` without a rate.
+    /// Returns how many consecutive failures indicate an outage despite the active failure rate, or
+    /// `None` if no rate is active.
     pub fn outage_after(&self, rule: &RateRule) -> Option<u32> {
         self.rate.as_ref().map(|rate| rule.unexplained_failures(rate.percent))
     }
 
-    /// Whether one more scheduled check of a region changes nothing, if it ends as the last one did.
+    /// Returns `true` if another scheduled check in the region would change nothing, provided that
+    /// it has the same outcome as the last.
     pub fn ignores_repetition(&self, region_id: RegionId, fails: bool) -> bool {
         let run = self.regions.get(&region_id).and_then(|window| window.run);
         let is_settled =
             if fails { run.is_some_and(|run| !run.is_counting()) } else { run.is_none() };
-        // Only with the rule off does a failing monitor remember nothing.
+        // A failing monitor only has no windows if failure rate detection is disabled.
         !self.is_watched() && (is_settled || self.regions.is_empty())
     }
 
-    /// When the last rate ended, unless a check has failed since.
+    /// Returns when the last failure rate ended, unless a check has failed since.
     pub fn ended_at(&self) -> Option<Timestamp> {
         self.ended_at
     }
 
-    /// When the outage began that a region is in, if its failures are too many for a rate.
+    /// Returns when the region's outage started, if it has more consecutive failures than a failure
+    /// rate could explain.
     pub fn outage_since(&self, region_id: RegionId) -> Option<Timestamp> {
         self.regions.get(&region_id)?.run.filter(|run| run.is_outage).map(|run| run.began_at)
     }
 
-    /// The share of a region's remembered checks that succeeded. It is 0 while the region is down.
-    /// The monitor has had `rounds` intervals for checks.
+    /// Returns the fraction of the region's recent checks that succeeded, or 0 if the region is
+    /// down. `rounds` is the number of intervals for which the monitor has been running.
     pub fn good_share(&self, region_id: RegionId, fail_after: u32, rounds: u32) -> f64 {
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
         let newest = window.run.map_or(0, |run| run.failures);
@@ -149,25 +156,28 @@ impl RecentChecks {
         1.0 - f64::from(window.failures_in(checks) + newest) / f64::from(checks + newest)
     }
 
-    /// The regions of the present rate, their state, and when that began.
+    /// Returns the regions affected by the active failure rate, their state, and when they entered
+    /// that state.
     pub fn present(&self) -> Option<(&BTreeSet<RegionId>, RegionState, Timestamp)> {
         let rate = self.rate.as_ref()?;
         let state = if rate.is_down { RegionState::Down } else { RegionState::Degraded };
         Some((&rate.regions, state, rate.state_since))
     }
 
-    /// The regions that got their vote during the present rate, and have too few checks to tell.
+    /// Returns the regions that started voting during the active failure rate and have too few
+    /// checks to classify.
     pub fn undecided(&self) -> BTreeSet<RegionId> {
         self.rate.as_ref().map(|rate| rate.undecided.clone()).unwrap_or_default()
     }
 
+    /// Describes the active failure rate, for example
     /// `31 % of checks fail since 2026-03-12 11:37:02 UTC (answers 502)`.
     pub fn message(&self) -> Option<String> {
         let Rate { percent, since, .. } = self.rate.as_ref()?;
         Some(format!("{percent} % of checks fail since {} ({})", utc(*since), self.cause.words()))
     }
 
-    /// Tells the monitor's regions what this means for them.
+    /// Updates the failure rate status of each region in `regions`.
     pub fn apply(&self, seats: &mut [MonitorRegion]) {
         for seat in seats {
             seat.rate = seat.region_id.and_then(|id| self.of_region(id));

@@ -1,27 +1,29 @@
-//! Decides which regions have a rate, and whose checks measure it.
+//! Decides which regions are affected by a failure rate, and which are used to measure it.
 
 use super::window::{CHECKS, Window};
 use super::{RateRule, RecentChecks};
 use crate::ids::RegionId;
 use std::collections::BTreeSet;
 
-/// A region that began this many of the remembered episodes fails.
+/// A region counts as failing if this many of the recent episodes started there.
 const EPISODES_IN_TURN: u32 = 2;
-/// Regions that fail in turn have at least so many failures in a row, on average.
+/// Minimum average run length for failures to be treated as rotating between regions.
 const RUN_IN_TURN: u32 = 3;
-/// After so many checks, a new region that does not fail is up.
+/// Number of checks after which a new region that isn't failing counts as up.
 const DECIDING_CHECKS: u32 = CHECKS / 2;
 
 impl RecentChecks {
-    /// Keeps the rate while regions get or lose their vote, unless none of its own is left.
+    /// Updates the active rate after regions gain or lose their vote. The rate only ends if no
+    /// affected region remains.
     pub(super) fn follow_voters(&mut self, rule: &RateRule) {
         let Some(rate) = &mut self.rate else { return };
         rate.regions.retain(|region_id| rule.voters.contains(region_id));
         if rate.regions.is_empty() {
             return self.forget();
         }
+
         let is_decided = |id: &RegionId| {
-            // An older version did not store them.
+            // Older versions didn't store this set, so treat an empty set as all regions.
             rate.decided.is_empty()
                 || rate.decided.contains(id)
                 || rate.regions.contains(id)
@@ -35,13 +37,15 @@ impl RecentChecks {
         self.episodes.iter().map(|episode| u32::from(episode.region_id == region_id)).sum()
     }
 
-    /// The regions that fail at least about as often as the quorum does, and the checks of those
-    /// among them that do not fail far more often.
+    /// Returns the regions that fail at least roughly as often as the quorum does, and the windows
+    /// to measure the rate from. The windows exclude outliers that fail far more often.
     pub(super) fn failing_regions(&self, needed: usize) -> (BTreeSet<RegionId>, Vec<Window>) {
         let mut counts: Vec<u32> = self.regions.values().map(|it| it.failures()).collect();
         counts.sort_unstable_by(|a, b| b.cmp(a));
         let usual = counts.get(needed.saturating_sub(1)).copied().unwrap_or(0);
-        // Long failures that move from region to region leave some windows empty for a while.
+
+        // Count episodes too, because failures that rotate between regions leave some windows
+        // temporarily empty.
         let fails = |(id, it): &(&RegionId, &Window)| {
             4 * it.failures() >= usual.max(1) || self.episodes_of(**id) >= EPISODES_IN_TURN
         };
@@ -51,14 +55,15 @@ impl RecentChecks {
         (failing().map(|(region_id, _)| *region_id).collect(), measured)
     }
 
-    /// The checks of all regions, if long failures move from region to region and seldom have a
-    /// quorum. Then only all regions together, at the same times, show the share.
+    /// Returns every region's window if long failure runs rotate between regions and rarely reach a
+    /// quorum. Such a rate can only be measured across all regions over the same period.
     fn in_turn(&self, needed: usize) -> Option<Vec<Window>> {
         let windows = Vec::from_iter(self.regions.values().map(|window| window.with_run()));
         let sum = |of: fn(Window) -> u32| windows.iter().copied().map(of).sum::<u32>();
         if sum(Window::failures) < RUN_IN_TURN * sum(Window::runs) {
             return None;
         }
+
         let failing = |age| windows.iter().filter(|window| window.has_failed(age)).count();
         let rounds = |regions| (0..CHECKS).filter(|age| failing(*age) >= regions).count();
         (4 * rounds(needed) < rounds(1)).then_some(windows)

@@ -1,4 +1,4 @@
-//! A monitor's `policy.failure_rate`, with what else the rule depends on.
+//! The settings for failure rate detection: `policy.failure_rate` and related monitor settings.
 
 use crate::correlation::{MonitorRegion, Thresholds};
 use crate::ids::RegionId;
@@ -6,29 +6,31 @@ use crate::time::TimeDelta;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::time::Duration;
 
-/// The shortest and the longest time between two episodes, ms. Otherwise it is one interval.
+/// Bounds on the gap that separates two episodes, which is otherwise one check interval.
 const EPISODE_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(4), TimeDelta::from_secs(25));
-/// More failures in a row are an outage at any rate.
+/// A longer run of failures is always an outage, however high the failure rate.
 pub(super) const LONGEST_RUN: u32 = 20;
-/// Failures in a row are unexplained if the rate makes them less likely than this.
+/// A run of failures is treated as an outage if its probability under the current failure rate is
+/// below this.
 const UNLIKELY: f64 = 1e-6;
 
-/// The rule of one monitor.
+/// The failure rate detection settings for one monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RateRule {
-    /// The shares of failed checks, in percent.
+    /// Percentage of failed checks at which the monitor is degraded.
     pub(super) degraded: u32,
     pub(super) down: u32,
     pub(super) interval_ms: TimeDelta,
     pub(super) timeout_ms: TimeDelta,
     pub(super) thresholds: Thresholds,
-    /// The regions with a vote, and their quorum.
+    /// IDs of the regions that count towards the quorum.
     pub(super) voters: Vec<RegionId>,
     pub(super) needed: usize,
 }
 
 impl RateRule {
-    /// `None` if the rule is off. `voters` has each region with a vote, with its id if it has one.
+    /// Creates the rule, or returns `None` if detection is disabled. `voters` has an entry for each
+    /// voting region, containing its ID if it has one.
     pub fn new(spec: &MonitorSpec, voters: &[Option<RegionId>]) -> Option<Self> {
         let shares = spec.policy.failure_rate.0.filter(|_| spec.kind != Kind::Heartbeat)?;
         let ms = |span: Duration| TimeDelta::from_std(span).max(TimeDelta::MILLISECOND);
@@ -44,7 +46,7 @@ impl RateRule {
         })
     }
 
-    /// The same for the present regions of a monitor.
+    /// Creates the rule from a monitor's current regions.
     pub fn of(spec: &MonitorSpec, seats: &[MonitorRegion]) -> Option<Self> {
         let voters = seats.iter().filter(|seat| seat.no_vote.is_none());
         Self::new(spec, &voters.map(|seat| seat.region_id).collect::<Vec<_>>())
@@ -54,8 +56,9 @@ impl RateRule {
         self.interval_ms.clamp(EPISODE_MS.0, EPISODE_MS.1)
     }
 
-    /// How many failures in a row a rate of `percent` does not explain, if a quorum sees them. The
-    /// true share may be ten points above the measured one.
+    /// Returns how many consecutive failures in a quorum of regions are too unlikely to result from
+    /// a failure rate of `percent`. Allows for the true rate being 10 percentage points higher than
+    /// measured.
     pub(super) fn unexplained_failures(&self, percent: u32) -> u32 {
         let share = f64::from(percent + 10) / 100.0;
         let in_a_quorum = if self.needed > 1 { share * share } else { share };

@@ -1,37 +1,41 @@
-//! The recent checks of one region.
+//! A sliding window of one region's recent check outcomes.
 
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// How many checks of a region are remembered.
+/// Number of checks retained per region.
 pub const CHECKS: u32 = u64::BITS;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Window {
-    /// A bit for each check, the newest lowest. It is set if the check failed.
+    /// One bit per check, set if the check failed. The least significant bit is the latest check.
     failed: u64,
-    /// How many of them belong to the present rate, or were counted since the first failure.
+    /// Number of checks that belong to the active failure rate or, without one, were recorded since
+    /// the first failure.
     pub(super) of_rate: u32,
-    /// The failures that no success has followed yet.
+    /// The ongoing run of failures, which hasn't yet been followed by a success.
     pub(super) run: Option<Run>,
-    /// When the newest counted check started.
+    /// Start time of the latest recorded check.
     pub(super) checked_at: Timestamp,
 }
 
-/// Failures in a row.
+/// A run of consecutive failures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Run {
     pub(super) began_at: Timestamp,
     pub(super) failures: u32,
-    /// They are too many in a row for the region to have the state of a rate.
+    /// Whether the run is too long to be explained by a failure rate.
     pub(super) is_outage: bool,
-    /// A quorum of regions has such an outage, so it is no evidence of a rate. One that fewer have may
-    /// be: a balancer that takes its servers in turn can give all failures to one region at a time.
+    /// Whether a quorum of regions shares the outage, in which case the run isn't evidence of a
+    /// failure rate.
+    ///
+    /// Outages in fewer regions still count, because a round-robin load balancer can direct all
+    /// failures to one region at a time.
     pub(super) is_shared: bool,
 }
 
 impl Run {
-    /// Whether further failures change what it means.
+    /// Returns `true` if further failures in this run still need to be counted.
     pub(super) fn is_counting(self) -> bool {
         !self.is_shared && self.failures < CHECKS
     }
@@ -43,7 +47,7 @@ impl Window {
         self.of_rate = self.of_rate.saturating_add(checks).min(CHECKS);
     }
 
-    /// Forgets the checks, but not the failures that go on.
+    /// Clears the recorded checks, but keeps any ongoing failure run.
     pub(super) fn clear(&mut self) {
         (self.failed, self.of_rate) = (0, 0);
     }
@@ -53,7 +57,8 @@ impl Window {
         self.failed |= newest(checks);
     }
 
-    /// The same with the failures that go on, so that it is as new as the windows of other regions.
+    /// Returns a copy that includes the ongoing failure run, so that it lines up in time with other
+    /// regions' windows.
     pub(super) fn with_run(mut self) -> Self {
         if let Some(run) = self.run.filter(|run| !run.is_shared) {
             self.add_failures(run.failures);
@@ -61,7 +66,7 @@ impl Window {
         self
     }
 
-    /// Whether the check failed that has `age` newer ones.
+    /// Returns `true` if the check at position `age` failed, where 0 is the latest check.
     pub(super) fn has_failed(self, age: u32) -> bool {
         self.failed >> age & 1 == 1
     }
@@ -70,12 +75,12 @@ impl Window {
         self.failed.count_ones()
     }
 
-    /// The failures among the newest `checks`.
+    /// Returns the number of failures in the last `checks` checks.
     pub(super) fn failures_in(self, checks: u32) -> u32 {
         (self.failed & newest(checks)).count_ones()
     }
 
-    /// How often failures began.
+    /// Returns the number of separate failure runs.
     pub(super) fn runs(self) -> u32 {
         (self.failed & !(self.failed << 1)).count_ones()
     }
@@ -85,7 +90,7 @@ impl Window {
     }
 }
 
-/// The bits of the newest `checks`.
+/// Returns a bit mask that selects the last `checks` checks.
 fn newest(checks: u32) -> u64 {
     !u64::MAX.checked_shl(checks).unwrap_or(0)
 }

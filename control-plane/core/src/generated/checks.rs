@@ -1,4 +1,4 @@
-//! Makes up the checks of one monitor in one region.
+//! Generates synthetic checks for one monitor in one region.
 
 use super::{MonitorPlan, PhasesMs};
 use crate::assignment::Slots;
@@ -13,18 +13,18 @@ use std::f64::consts::TAU;
 use std::ops::Range;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-/// Durations rise and fall by this share over a day.
+/// Amplitude of the daily cycle in response times, as a fraction of the baseline.
 const DAILY_WAVE: f64 = 0.06;
-/// Single durations differ by up to this share.
+/// Maximum random variation in a response time, as a fraction of the baseline.
 const NOISE: f64 = 0.15;
-/// The share of checks that take up to twice as long.
+/// Fraction of checks that are outliers, taking up to twice as long.
 const OUTLIERS: f64 = 0.02;
-/// From the end of a check until it is stored, ms.
+/// Delay between a check finishing and its result being stored.
 const DELIVERY_MS: TimeDelta = TimeDelta::from_millis(200);
 const GOOD_BODY: &[u8] = b"ok\n";
 const FAILED_BODY: &[u8] = b"This outage is generated. It did not happen.\n";
 
-/// A time in which a region checked one revision of a monitor.
+/// A period during which a region checked one revision of a monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Period {
     pub revision: i64,
@@ -33,14 +33,14 @@ pub struct Period {
 }
 
 impl Period {
-    /// The slots that are due within both this period and `range`.
+    /// Returns the slots that are due within both this period and `range`.
     pub fn slots_within(&self, range: &Range<Timestamp>) -> Range<i64> {
         let first_from = |at: Timestamp| self.slots.first_after(at - TimeDelta::MILLISECOND);
         first_from(range.start.max(self.range.start))..first_from(range.end.min(self.range.end))
     }
 }
 
-/// Makes up the checks of a series.
+/// Generates the checks for one monitor in one region.
 #[derive(Debug, Clone)]
 pub struct SeriesGenerator {
     pub monitor_id: MonitorId,
@@ -48,14 +48,14 @@ pub struct SeriesGenerator {
     pub agent_id: String,
     /// The address that the checks connect to.
     pub address: Option<String>,
-    /// In order, and without gaps.
+    /// Contiguous periods in chronological order.
     pub periods: Vec<Period>,
-    /// When the past ends, ms.
+    /// The end of the generated history.
     pub end: Timestamp,
 }
 
 impl SeriesGenerator {
-    /// The checks that are due within `range`, in order.
+    /// Generates the checks that are due within `range`, in chronological order.
     pub fn checks(
         &self,
         plan: &MonitorPlan,
@@ -66,6 +66,7 @@ impl SeriesGenerator {
         let outage = plan.outage.map(|outage| outage.range(self.end));
         let slowdown = plan.slowdown.as_ref().filter(|it| it.region == self.region);
         let slowdown = slowdown.map(|it| (it.time.range(self.end), &it.phases));
+
         let mut checks = Vec::new();
         for period in &self.periods {
             for slot in period.slots_within(range) {
@@ -87,6 +88,7 @@ impl SeriesGenerator {
         let due_us = period.slots.due(slot).to_micros();
         let ended_us = due_us + phases.into_iter().flatten().sum::<Micros>();
         let [resolve_us, connect_us, tls_us, processing_us, transfer_us] = phases;
+
         let row = NewResult {
             monitor_id: self.monitor_id,
             revision: period.revision,
@@ -105,6 +107,7 @@ impl SeriesGenerator {
             body_bytes: GOOD_BODY.len() as i64,
             ..NewResult::default()
         };
+
         let received_at = ended_us.to_millis() + DELIVERY_MS;
         let through = Through::Said(ended_us.to_millis());
         StoredCheck { agent_id: self.agent_id.clone(), received_at, through, row }
@@ -123,8 +126,8 @@ fn failure(row: NewResult) -> NewResult {
     }
 }
 
-/// The factor by which a check at the time `at` differs from the usual duration. The demo's target
-/// uses it too, so that real checks continue the generated ones.
+/// Returns a random factor to apply to the baseline response time at time `at`. The demo target
+/// uses this too, so that real checks blend in with the generated history.
 pub fn variation(at: Timestamp, rng: &mut impl Rng) -> f64 {
     let wave = DAILY_WAVE
         * (TAU * at.rem_euclid(DAY_MS).as_millis() as f64 / DAY_MS.as_millis() as f64).sin();

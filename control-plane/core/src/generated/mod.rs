@@ -1,8 +1,8 @@
-//! Makes up the past of monitors, for the demo and for benchmarks.
+//! Generates synthetic monitor history for the demo and benchmarks.
 //!
-//! A [`PastPlan`] says how long checks usually take in each region, and when they were slow or
-//! failed. A [`SeriesGenerator`] turns that into checks. Verdicts and incidents are not made up:
-//! [`crate::record`] computes them from these checks.
+//! A [`HistoryPlan`] specifies each region's baseline response time, along with any slowdowns and
+//! outages. A [`SeriesGenerator`] turns the plan into checks, from which [`crate::record`] computes
+//! verdicts and incidents as usual.
 
 mod checks;
 mod plan;
@@ -10,6 +10,6 @@ mod plan;
 pub use checks::{Period, SeriesGenerator, variation};
 pub use plan::{Episode, InvalidPlan, MonitorPlan, PastPlan, PhasesMs, SlowdownPlan};
 
-/// The name and value of the label that a monitor with a generated past must have. The console
-/// shows a note while a monitor has it.
+/// The label name and value that monitors with generated history must carry. The console shows a
+/// notice while any monitor has this label.
 pub const LABEL: (&str, &str) = ("past", "generated");

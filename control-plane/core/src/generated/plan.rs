@@ -1,4 +1,5 @@
-//! What a generated past contains. `hyperverge-control-plane generate-past` reads it as JSON.
+//! Describes the history to generate. `hyperverge-control-plane generate-past` reads the plan as
+//! JSON.
 
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
@@ -7,64 +8,65 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 const LONGEST_PAST: Span = Span::from_secs(90 * 86_400);
-/// Unpacked checks of one monitor are in memory together.
+/// Limits the uncompacted period, because all of a monitor's uncompacted checks are held in memory
+/// at once.
 const LONGEST_RECENT: Span = Span::from_secs(7 * 3_600);
 const LONGEST_PHASE_MS: f64 = 60_000.0;
 
-/// Durations in ms, in the order of `Phases`.
+/// Phase durations in milliseconds, in the same order as `Phases`.
 pub type PhasesMs = [Option<f64>; 5];
 
-/// The past of some monitors. It ends now.
+/// The history to generate for a set of monitors, ending at the current time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PastPlan {
     pub length: Span,
-    /// The checks of this last part stay rows, as those of a running installation do.
+    /// Length of the final period, whose checks are left uncompacted as in a running installation.
     pub recent: Span,
     pub monitors: Vec<MonitorPlan>,
 }
 
-/// The past of one monitor.
+/// The history to generate for one monitor.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MonitorPlan {
     pub name: String,
-    /// How long before the end of the past each edit of the monitor was made, the oldest first.
+    /// When the monitor was edited, as offsets before the end of the history, oldest first.
     #[serde(default)]
     pub edits: Vec<Span>,
-    /// The usual durations in each of its regions.
+    /// Baseline phase durations, keyed by region name.
     pub regions: BTreeMap<String, PhasesMs>,
-    /// A time in which all regions get the status 503.
+    /// A period during which all regions receive HTTP 503.
     pub outage: Option<Episode>,
     pub slowdown: Option<SlowdownPlan>,
 }
 
-/// A time in which one region is slow.
+/// A period during which one region is slow.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SlowdownPlan {
     pub region: String,
     pub time: Episode,
-    /// The durations during that time.
+    /// Phase durations during the slowdown.
     pub phases: PhasesMs,
 }
 
-/// A time within the past.
+/// A time range relative to the end of the generated history.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Episode {
-    /// How long before the end of the past it begins.
+    /// How long before the end of the history the range starts.
     pub ago: Span,
     pub lasts: Span,
 }
 
-/// The rule that a plan breaks.
+/// An error describing why a plan failed validation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct InvalidPlan(String);
 
 impl Episode {
-    /// Its time in a past that ends at `end`, ms.
+    /// Returns the absolute time range in a history that ends at `end`.
     pub fn range(self, end: Timestamp) -> Range<Timestamp> {
         let start = before(end, self.ago);
         start..start.saturating_add(TimeDelta::from_std(self.lasts.0))
@@ -72,17 +74,17 @@ impl Episode {
 }
 
 impl PastPlan {
-    /// When a past that ends at `end` begins, ms.
+    /// Returns the start of a history that ends at `end`.
     pub fn start(&self, end: Timestamp) -> Timestamp {
         before(end, self.length)
     }
 
-    /// When its recent part begins, ms.
+    /// Returns the start of the uncompacted period.
     pub fn recent_start(&self, end: Timestamp) -> Timestamp {
         before(end, self.recent)
     }
 
-    /// Checks the limits, and that the parts of the plan fit together.
+    /// Checks that the plan is consistent and within the limits.
     pub fn validate(&self) -> Result<(), InvalidPlan> {
         let broken = |rule: String| Err(InvalidPlan(rule));
         if self.length.0 > LONGEST_PAST.0 {
@@ -94,6 +96,7 @@ impl PastPlan {
         if self.recent.0 > LONGEST_RECENT.0 {
             return broken(format!("`recent` must be at most {LONGEST_RECENT}"));
         }
+
         let mut names = BTreeSet::new();
         for monitor in &self.monitors {
             let repeated = (!names.insert(&monitor.name)).then_some("is listed twice");
@@ -117,6 +120,7 @@ impl PastPlan {
         };
         let revisions = std::iter::once(&self.length).chain(&monitor.edits);
         let is_in_order = revisions.zip(&monitor.edits).all(|(before, edit)| before.0 > edit.0);
+
         if !is_in_order || monitor.edits.iter().any(|edit| edit.0 < self.recent.0) {
             Some("`edits` must be in order, and lie within the past before its recent part")
         } else if !durations.all(|ms| (0.0..=LONGEST_PHASE_MS).contains(ms)) {

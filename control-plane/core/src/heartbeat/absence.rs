@@ -1,26 +1,29 @@
-//! Allows for reports that nobody received, because no control plane was running.
+//! Accounts for pings that may have been lost while no control plane was running.
 //!
-//! If a report could have fallen into an absence, the job is not down when it is missing. It has no
-//! data until its next deadline, which is at least its whole grace after the absence.
+//! A job isn't marked as down if its missing ping could have been sent during the downtime. Instead
+//! it has no data until its next deadline, which is at least a full grace period after the
+//! downtime.
 
 use super::{NoData, Reported, by_reports, schedule};
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// The reason of a job whose report may be lost.
+/// Reason code for a job whose ping may have been lost.
 pub const REPORT_LOST: &str = "report_lost";
 
-/// The reports as if a success had come at the end of each absence into which one could have
-/// fallen. `None` if there is no such absence.
+/// Returns the ping history as if a success had arrived at the end of each downtime that could have
+/// hidden a ping. Returns `None` if there was no such downtime.
 pub(super) fn presumed(spec: &MonitorSpec, reported: &Reported) -> Option<(Reported, NoData)> {
     let mut presumed = Reported { absences: Vec::new(), ..reported.clone() };
     let mut no_data: Option<NoData> = None;
     let grace = schedule::millis(spec.heartbeat.grace);
+
     for absence in reported.absences.iter().filter(|_| reported.failure.is_none()) {
         let expected = schedule::expected(spec, &presumed);
         if absence.end <= expected.start || expected.end <= absence.start {
             continue;
         }
+
         let since = by_reports(spec, &presumed, Timestamp::MIN).look_at;
         let missing_since = since.max(absence.end.saturating_add(grace));
         no_data.get_or_insert(NoData { since, missing_since, reason: REPORT_LOST });
@@ -49,7 +52,7 @@ mod tests {
         MonitorSpec::from_json(json.as_bytes()).unwrap()
     }
 
-    /// The state at each of these minutes, of a job that reported at minute 0.
+    /// Returns the state at each of `minutes` for a job that last pinged at minute 0.
     fn states(spec: &MonitorSpec, absence: Range<i64>, minutes: [i64; 4]) -> [&'static str; 4] {
         let absences =
             vec![Range { start: ts(absence.start * MINUTE), end: ts(absence.end * MINUTE) }];

@@ -1,5 +1,7 @@
-//! What outlasts an edit, a pause or a `/start` of a job. None of them shows that it works, and none
-//! changes its past. The end of the next run replaces it.
+//! Job state that is preserved across an edit, a pause or a `/start` ping.
+//!
+//! None of these events proves that the job works or changes its history. The preserved state is
+//! discarded when the next run ends.
 
 use super::flood::gravity;
 use super::{Fault, LastFault, NoData, REPORT_LOST, Reported, Standing, schedule, undelayed};
@@ -10,21 +12,22 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Carryover {
-    /// A new fault does not begin before this time.
+    /// The earliest start time for a new fault.
     at: Timestamp,
     fault: Option<LastFault>,
-    /// Since when it has no data, because a report may be lost.
+    /// When the job's state became unknown because a ping may have been lost.
     lost_at: Option<Timestamp>,
-    /// The next report is not due before this time.
+    /// The earliest time at which the next ping can be due.
     pub(super) due_at: Option<Timestamp>,
 }
 
 impl Reported {
-    /// Notes that the job's monitor changes from `before` to `after`.
+    /// Records that the monitor's spec changed from `before` to `after`.
     pub fn edit(&mut self, before: &MonitorSpec, after: &MonitorSpec, now: Timestamp) {
         let restarted = Self { watched_since: now, ..Self::default() };
         if !before.enabled || before.kind != after.kind {
-            // Nobody expected reports, so none is missing. But a run that failed has still failed.
+            // No pings were expected before the edit, so none can be overdue. A failed run still
+            // carries over.
             let failed =
                 self.failed().or(self.carried_failure()).filter(|_| before.kind == after.kind);
             let fault = failed.map(|fault| Fault { since: now, ..fault }.into());
@@ -34,9 +37,10 @@ impl Reported {
             };
             return;
         }
+
         let Standing { fault, due_at, no_data, .. } = undelayed(before, self, now);
         let lost_at = no_data.map(|it| it.since);
-        // A run that failed comes first, because it also outlasts a pause.
+        // A failed run takes precedence over other faults, because it must also survive a pause.
         let fault = self.carried_failure().or(fault);
         let due_at = Some(due_at.min(schedule::due(after, &restarted)));
         self.carryover = Some(Carryover { at: now, fault: fault.map(Into::into), lost_at, due_at });
@@ -46,7 +50,7 @@ impl Reported {
         self.carryover()?.fault.clone()?.fault().filter(|it| it.reason.word == FAILED.word)
     }
 
-    /// Keeps `fault` although a new run starts.
+    /// Preserves `fault` when a new run starts.
     pub(super) fn carry(&mut self, fault: Fault, now: Timestamp) {
         let due_at = self.carryover().and_then(|it| it.due_at);
         let at = self.carryover().map_or(self.ended_at.unwrap_or(now).min(now), |it| it.at);
@@ -58,7 +62,8 @@ impl Reported {
         });
     }
 
-    /// An older version does not clear it when a run ends.
+    /// Returns the carryover unless a run has ended since it was created. Older versions don't
+    /// clear it when a run ends.
     pub(super) fn carryover(&self) -> Option<&Carryover> {
         self.carryover.as_ref().filter(|it| self.ended_at.is_none_or(|ended| ended <= it.at))
     }
@@ -105,7 +110,7 @@ mod tests {
         reported
     }
 
-    /// The reason of the job's state, and the minute in which that began.
+    /// Returns the job's reason code, and the minute at which the job entered that state.
     fn state(spec: &MonitorSpec, reported: &Reported, minute: i64) -> (&'static str, i64) {
         let Standing { fault, no_data, .. } = standing(spec, reported, ts(minute * MINUTE));
         let fault = fault.map(|it| (it.reason.word, it.since.as_millis() / MINUTE));

@@ -1,12 +1,12 @@
-//! When cron runs a line of a crontab.
+//! Computes when a cron expression next runs.
 //!
-//! croner finds the next time on the wall clock. The rules for changes of the clock are those of
-//! Debian's cron:
+//! The croner crate finds the next matching wall clock time. Daylight saving transitions follow the
+//! rules of Debian's cron:
 //!
-//! | the line | a skipped time | a repeated time |
+//! | Expression | Skipped time | Repeated time |
 //! |---|---|---|
-//! | has a minute or an hour that begins with `*` | does not run | runs twice |
-//! | has a fixed time | runs when the clock has changed | runs once |
+//! | Minute or hour starts with `*` | Doesn't run | Runs twice |
+//! | Fixed time | Runs right after the transition | Runs once |
 
 use crate::time::{TimeDelta, Timestamp};
 use croner::Cron;
@@ -15,7 +15,7 @@ use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
-/// Words that people can write instead of five fields.
+/// Aliases that can be used instead of a five-field expression.
 const NAMED: [(&str, &str); 7] = [
     ("@hourly", "0 * * * *"),
     ("@daily", "0 0 * * *"),
@@ -25,11 +25,11 @@ const NAMED: [(&str, &str); 7] = [
     ("@yearly", "0 0 1 1 *"),
     ("@annually", "0 0 1 1 *"),
 ];
-/// The first and the last value of each field.
+/// The minimum and maximum value of each field.
 const RANGES: [(u32, u32); 5] = [(0, 59), (0, 23), (1, 31), (1, 12), (0, 7)];
 const SECOND: SignedDuration = SignedDuration::from_secs(1);
 
-/// Debian's cron reads only the first three letters of these.
+/// Full day and month names, of which Debian's cron only reads the first three letters.
 const LONG_NAMES: &str = "monday tuesday wednesday thursday friday saturday sunday january february \
     march april june july august september october november december";
 
@@ -40,7 +40,7 @@ fn with_short_names(line: &str) -> String {
     })
 }
 
-/// A line of a crontab, in a time zone.
+/// A cron expression and the time zone in which it is evaluated.
 #[derive(Debug)]
 pub struct Crontab {
     pattern: Cron,
@@ -49,23 +49,26 @@ pub struct Crontab {
 }
 
 impl Crontab {
-    /// Reads five fields, or a word such as `@daily`.
+    /// Parses a five-field cron expression, or an alias such as `@daily`.
     pub fn parse(line: &str, zone: TimeZone) -> Option<Self> {
         let named = NAMED.iter().find(|(name, _)| line.trim().eq_ignore_ascii_case(name));
         let fields: Vec<&str> = named.map_or(line, |(_, line)| line).split_whitespace().collect();
         let [minute, hour, day, _, weekday] = fields[..] else { return None };
+
         let parser = CronParser::builder()
             .seconds(Seconds::Disallowed)
             .year(Year::Disallowed)
             .sloppy_ranges(true)
-            // Otherwise either of them is enough.
+            // As in cron, matching either the day of month or the weekday is enough, unless one of
+            // them starts with `*`.
             .dom_and_dow(day.starts_with('*') || weekday.starts_with('*'));
         let fields: Vec<String> = fields.iter().zip(RANGES).map(without_long_steps).collect();
         let pattern = parser.build().parse(&with_short_names(&fields.join(" "))).ok()?;
         Some(Self { pattern, is_fixed: !minute.starts_with('*') && !hour.starts_with('*'), zone })
     }
 
-    /// The first run after `after_ms`. `None` if it never runs, as on the 30th of February.
+    /// Returns the first run after the given time, or `None` if the expression never matches (such
+    /// as 30 February).
     pub fn next(&self, after_ms: Timestamp) -> Option<Timestamp> {
         let mut from = jiff::Timestamp::from_second(
             after_ms.div_euclid(TimeDelta::from_secs(1)).checked_add(1)?,
@@ -90,23 +93,24 @@ impl Crontab {
         }
     }
 
-    /// The first match at `from` or later.
+    /// Returns the first matching wall clock time at or after `from`.
     fn on_wall_clock(&self, from: DateTime) -> Option<DateTime> {
-        // croner has its own version of jiff.
+        // Convert through a string, because croner depends on a different version of jiff.
         let from: croner_jiff::civil::DateTime = from.to_string().parse().ok()?;
         self.pattern.find_next_occurrence(&from, true).ok()?.to_string().parse().ok()
     }
 }
 
-/// Cron takes a step that is longer than its field, such as `*/60`, for the first value.
+/// Replaces a step that exceeds its field's range, such as `*/60`, with the range's first value, as
+/// cron does.
 fn without_long_steps((field, (first, last)): (&&str, (u32, u32))) -> String {
-    let item = |item: &str| match item.split_once('/') {
+    let normalise = |item: &str| match item.split_once('/') {
         Some((range, step)) if step.parse().is_ok_and(|step: u32| step > last - first) => {
             range.split('-').next().unwrap_or(range).replace('*', &first.to_string())
         }
         _ => item.to_owned(),
     };
-    field.split(',').map(item).collect::<Vec<_>>().join(",")
+    field.split(',').map(normalise).collect::<Vec<_>>().join(",")
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
-//! Limits how often reports change the state of a job.
+//! Limits how often pings can change a job's state.
 //!
-//! Each change writes a verdict and an event, and may notify people. A failure always counts at
-//! once. A recovery counts at once while the job has some left in its budget. Otherwise it counts
-//! when no failure has followed for [`SETTLE_MS`]. So a flood of any length is one outage, and its
-//! last report decides.
+//! Every change writes a verdict and an event, and may notify users. Failures always apply
+//! immediately, but recoveries draw from a token bucket. When the bucket is empty, a recovery only
+//! applies after [`RECOVERY_DELAY_MS`] without a failure. A flood of pings therefore becomes a
+//! single outage, and the last ping decides the final state.
 
 use super::{Fault, Standing};
 use crate::correlation::RegionState;
@@ -11,25 +11,25 @@ use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, LONG, MISSED};
 use serde::{Deserialize, Serialize};
 
-/// Recoveries in quick succession that count at once.
+/// Maximum number of recoveries in quick succession that apply immediately.
 const RECOVERIES: i64 = 10;
-/// The budget gains one recovery in this time, ms.
+/// Time that it takes to add one recovery back to the budget.
 const REFILL_MS: TimeDelta = TimeDelta::from_mins(1);
-/// How long a recovery beyond the budget must last before it counts, ms.
+/// How long a recovery must last before it applies, once the budget is exhausted.
 const SETTLE_MS: TimeDelta = TimeDelta::from_secs(3);
 
-/// The recent recoveries of a job.
+/// Rate limits a job's recoveries.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Recoveries {
-    /// When the budget is full again.
+    /// When the recovery budget will be full again.
     pub refilled_at: Timestamp,
-    /// When the last delayed recovery counts.
+    /// When the most recent delayed recovery takes effect.
     pub settles_at: Option<Timestamp>,
-    /// What counts until then.
+    /// The fault that remains in effect until `settles_at`.
     pub fault: Option<LastFault>,
 }
 
-/// A [`Fault`] as it is stored.
+/// The serialisable form of a [`JobFault`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastFault {
     since: Timestamp,
@@ -40,24 +40,26 @@ pub struct LastFault {
 }
 
 impl Recoveries {
-    /// Notes that a report changed what is wrong from `before` to `after`.
+    /// Records that a ping changed the job's fault from `before` to `after`.
     pub(super) fn note(&mut self, before: Option<Fault>, after: Option<&Fault>, now: Timestamp) {
         let Some(before) = before.filter(|before| gravity(Some(before)) > gravity(after)) else {
             return;
         };
-        // The upper limit matters if the clock was set back.
+
+        // Cap the refill time, in case the clock has moved backwards.
         let refilled_at = self.refilled_at.clamp(now, now + RECOVERIES * REFILL_MS) + REFILL_MS;
         let settling = self.settling(now).map(|(fault, _)| fault);
         if settling.is_none() && refilled_at - now <= RECOVERIES * REFILL_MS {
             *self = Self { refilled_at, settles_at: None, fault: None };
             return;
         }
+
         let worse = settling.filter(|fault| gravity(Some(fault)) > gravity(Some(&before)));
         self.fault = Some(worse.unwrap_or(before).into());
         self.settles_at = Some(now + SETTLE_MS);
     }
 
-    /// Keeps the last fault in `standing` while the recovery from it settles.
+    /// Restores the previous fault in `status` while its recovery is being delayed.
     pub(super) fn delay(&self, standing: Standing, now: Timestamp) -> Standing {
         match self.settling(now) {
             Some((fault, look_at)) if gravity(Some(&fault)) > gravity(standing.fault.as_ref()) => {
@@ -67,7 +69,7 @@ impl Recoveries {
         }
     }
 
-    /// The fault that still counts at `now`, and until when.
+    /// Returns the fault whose recovery is still delayed at `now`, and when the delay ends.
     fn settling(&self, now: Timestamp) -> Option<(Fault, Timestamp)> {
         let until = self
             .settles_at
@@ -137,6 +139,7 @@ mod tests {
                 [Report::Failure, REPORTS[*one], REPORTS[*other]].map(|report| (report, *pause))
             });
             let last = if fails { Report::Failure } else { Report::Success };
+
             let (mut now, mut was_down, mut changes) = (0, false, 0);
             for (report, pause) in flood.chain([(last, 0)]) {
                 now += pause;
@@ -144,6 +147,7 @@ mod tests {
                 let is_down = standing(&spec, &reported, ts(now)).fault.is_some();
                 changes += u32::from(std::mem::replace(&mut was_down, is_down) != is_down);
             }
+
             prop_assert!(changes < 60, "{changes} changes");
             prop_assert_eq!(standing(&spec, &reported, ts(now + 3_000)).fault.is_some(), fails);
         }

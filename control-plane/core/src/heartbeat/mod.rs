@@ -1,7 +1,8 @@
-//! Decides the state of jobs that report by themselves (`kind: heartbeat`).
+//! Computes the state of heartbeat monitors (`kind: heartbeat`), whose jobs send pings instead of
+//! being checked.
 //!
-//! A job counts as the only region of its monitor. Verdict, incident and notifications then follow
-//! as for other monitors.
+//! The job is modelled as the monitor's only region, so that verdicts, incidents and notifications
+//! work as they do for other monitors.
 
 mod absence;
 mod carryover;
@@ -31,16 +32,17 @@ pub use crontab::Crontab;
 pub use flood::{LastFault, Recoveries};
 pub use schedule::problems;
 
-/// The job's name in place of a region. No region can have this name.
+/// The placeholder region name for a job. This is not a valid name for a real region.
 pub const JOB: &str = "the job";
 
-/// A job's log without the key of its address. A script that traces its commands prints the key,
-/// and viewers read the log.
+/// Redacts the ping URL's key from a job's log. Scripts that trace their commands print the key,
+/// and logs are visible to viewers.
 pub fn redact_log(log: &str, key: &str) -> String {
     Redactor::new([key], MARKER).text(log, &[])
 }
 
-/// The end of a job's log, short enough for a notification. The cause of a failure is usually there.
+/// Returns the end of a job's log, truncated to fit in a notification. The end usually shows why
+/// the job failed.
 pub fn last_words(log: &str) -> String {
     const CHARS: usize = 280;
     let log = without_colours(log);
@@ -51,7 +53,7 @@ pub fn last_words(log: &str) -> String {
     }
 }
 
-/// Removes the sequences that set colours in a terminal.
+/// Removes ANSI colour escape sequences.
 fn without_colours(log: &str) -> String {
     let mut parts = log.split("\u{1b}[");
     let first = parts.next().unwrap_or_default();
@@ -61,13 +63,13 @@ fn without_colours(log: &str) -> String {
     std::iter::once(first).chain(texts).collect()
 }
 
-/// What a job reports.
+/// The kind of ping sent by a job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Report {
     Start,
     Success,
     Failure,
-    /// A text that changes nothing.
+    /// A log message, which doesn't affect the job's state.
     Log,
 }
 words!(
@@ -79,44 +81,45 @@ words!(
     Log = "log"
 );
 
-/// The last reports of a job.
+/// The state accumulated from a job's recent pings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reported {
-    /// Since when it is expected to report.
+    /// When the monitor started expecting pings.
     pub watched_since: Timestamp,
     pub started_at: Option<Timestamp>,
     pub ended_at: Option<Timestamp>,
-    /// How the last run failed, if it did.
+    /// The failure message, if the last run failed.
     pub failure: Option<String>,
     pub recoveries: Recoveries,
     pub carryover: Option<Carryover>,
-    /// The times since its last report in which nobody received reports, in order.
+    /// Periods since the last ping during which no control plane could receive pings, oldest first.
     pub absences: Vec<Range<Timestamp>>,
 }
 
-/// The state of a job.
+/// A job's health at a point in time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
-    /// When the next report is due.
+    /// When the next ping is due.
     pub due_at: Timestamp,
-    /// When its state changes without a further report. Never, if it is down already.
+    /// When the status will change unless a ping arrives. Set to the maximum time if the job is
+    /// already down.
     pub look_at: Timestamp,
-    /// What is wrong.
+    /// Why the job is down or degraded, if it is.
     pub fault: Option<Fault>,
-    /// Set if nothing is known to be wrong, and no report says that all is well.
+    /// Set if the job has no known fault, but no ping confirms that it is healthy.
     pub no_data: Option<NoData>,
 }
 
-/// Why nothing is known about a job.
+/// The reason why a job's state is unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NoData {
     pub since: Timestamp,
-    /// Since when a report is overdue.
+    /// When the expected ping becomes overdue.
     pub missing_since: Timestamp,
     pub reason: &'static str,
 }
 
-/// What is wrong with a job.
+/// The reason why a job is down or degraded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
     pub state: RegionState,
@@ -128,7 +131,7 @@ pub struct Fault {
 }
 
 impl Reported {
-    /// Adds a report. Programs end with exit code 0 when they succeed.
+    /// Records a ping. An `exit_code` of 0 means success.
     pub fn take(
         &mut self,
         spec: &MonitorSpec,
@@ -145,7 +148,8 @@ impl Reported {
         self.recoveries.note(before, after.as_ref(), now);
     }
 
-    /// The times of start and end keep the order of the reports, also within one millisecond.
+    /// Updates the run's start and end times, preserving the order of pings that arrive in the same
+    /// millisecond.
     fn record(&mut self, report: Report, exit_code: Option<i64>, now: Timestamp) {
         let failure = match (report, exit_code) {
             (Report::Start, _) => {
@@ -157,35 +161,35 @@ impl Reported {
             (Report::Success, _) => None,
             (Report::Failure, code) => Some(encode_failed_run(code)),
         };
-        // An earlier start belongs to an earlier run.
+        // Clear the start time if it belongs to a previous run.
         (self.started_at, self.carryover) = (self.running(), None);
         (self.ended_at, self.failure) = (Some(now).max(self.started_at), failure);
     }
 
-    /// When it last reported, or else since when it is expected to.
+    /// Returns the time of the last ping, or the start of monitoring if there hasn't been a ping.
     pub fn last_at(&self) -> Timestamp {
         self.started_at.max(self.ended_at).unwrap_or(self.watched_since)
     }
 
-    /// How the last run failed, if it did.
+    /// Returns the fault from the last run, if that run failed.
     fn failed(&self) -> Option<Fault> {
         let (stored, since) = self.failure.as_deref().zip(self.ended_at)?;
         let Description { message, summary } = Description::failed_run(stored);
         Some(Fault { state: RegionState::Down, since, reason: &FAILED, message, summary })
     }
 
-    /// When the present run began. `None`: nothing is running.
+    /// Returns when the current run started, or `None` if the job isn't running.
     fn running(&self) -> Option<Timestamp> {
         self.started_at.filter(|began| self.ended_at.is_none_or(|ended| ended < *began))
     }
 }
 
-/// The state of the job at `now`.
+/// Returns the job's status at `now`.
 pub fn standing(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
     reported.recoveries.delay(undelayed(spec, reported, now), now)
 }
 
-/// The state if every recovery counted at once.
+/// Returns the job's status without applying any delay to recoveries.
 fn undelayed(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
     let mut standing = by_reports(spec, reported, now);
     if let Some((presumed, no_data)) = absence::presumed(spec, reported) {
@@ -196,6 +200,7 @@ fn undelayed(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standin
             standing = Standing { no_data: fault.is_none().then_some(no_data), fault, ..later };
         }
     }
+
     if reported.ended_at.is_none() && standing.fault.is_none() {
         let (since, missing_since) = (reported.watched_since, standing.look_at);
         standing.no_data = Some(NoData { since, missing_since, reason: "pending" });
@@ -209,7 +214,7 @@ fn overdue(reported: &Reported, due_at: Timestamp) -> Description {
     Description::new(last, &format!("by {}", utc(due_at)))
 }
 
-/// The state by the last reports alone.
+/// Returns the job's status based only on its latest pings.
 fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
     let options = &spec.heartbeat;
     let due_at = schedule::due(spec, reported);
@@ -221,6 +226,7 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standi
         let fault = Fault { state, since, reason, message, summary };
         Standing { due_at, look_at: Timestamp::MAX, fault: Some(fault), no_data: None }
     };
+
     if let (Some(began), Some(long_at)) = (running, long_at.filter(|at| *at <= now)) {
         let (began, most) = (utc(began), options.max_run);
         let message =
@@ -230,10 +236,11 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standi
     if let Some(Fault { state, since, reason, message, summary }) = reported.failed() {
         return faulty(state, since, reason, Description { message, summary });
     }
-    // A run that began in time is not missing, however long it takes.
+    // A run that started on time is never reported as missed, however long it takes.
     if let Some(long_at) = long_at.filter(|_| running.is_some_and(|began| began < missed_at)) {
         return Standing { due_at, look_at: long_at, fault: None, no_data: None };
     }
+
     let message = || overdue(reported, due_at);
     match late_at {
         _ if missed_at <= now => faulty(RegionState::Down, missed_at, &MISSED, message()),
@@ -244,9 +251,10 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standi
     }
 }
 
-/// Turns the state of a job at `now` into the only region of its monitor.
+/// Represents a job's status at `now` as its monitor's only region.
 pub fn seat(revision: i64, standing: Standing, now: Timestamp) -> MonitorRegion {
-    let missing_since = standing.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
+    let missing_since =
+        standing.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
     let summary = standing.fault.as_ref().and_then(|fault| fault.summary.clone());
     let fault = standing.fault.map(|it| (it.state, it.since, it.reason.word, Some(it.message)));
     let no_data = standing.no_data.map(|it| (RegionState::Unknown, it.since, it.reason, None));
@@ -266,10 +274,12 @@ pub fn seat(revision: i64, standing: Standing, now: Timestamp) -> MonitorRegion 
         message,
         failure: summary.map(|summary| Box::new(Observed::Summary(summary).into())),
     });
+
     let held = RegionAssignment {
         revision,
         first_slot: 0,
-        // No report is missing before the first slot.
+        // Anchor the first slot at `missing_since`, because no data counts as missing before the
+        // first slot.
         slots: Slots::new(missing_since, TimeDelta::from_secs(1)),
         predecessor_through: Some(now),
         complete_through: Some(now),
@@ -301,7 +311,8 @@ mod tests {
         MonitorSpec::from_json(json.as_bytes()).expect("a good monitor")
     }
 
-    /// The word and the beginning of the message. Empty if nothing is wrong.
+    /// Returns the fault's reason code and the start of its message, or an empty string if there is
+    /// no fault.
     fn fault(spec: &MonitorSpec, reported: &Reported, now: i64) -> String {
         let fault = standing(spec, reported, ts(now * MINUTE)).fault;
         fault.map_or_else(String::new, |fault| {
@@ -316,17 +327,20 @@ mod tests {
         assert_eq!(fault(&spec, &reported, 64), "");
         assert_eq!(fault(&spec, &reported, 65), "heartbeat_late: no report yet");
         assert_eq!(fault(&spec, &reported, 70), "heartbeat_missed: no report yet");
+
         reported.take(&spec, Report::Start, None, ts(71 * MINUTE));
         assert_eq!(fault(&spec, &reported, 72), "heartbeat_missed: no report yet");
         reported.take(&spec, Report::Success, None, ts(80 * MINUTE));
         assert_eq!(fault(&spec, &reported, 81), "");
-        // The next one is due an hour after the start of the last.
+        // The next run is due an hour after the last run started.
         let missed = "heartbeat_missed: no report since 1970-01-01 01:20:00 UTC";
         assert_eq!(fault(&spec, &reported, 141), missed);
+
         reported.take(&spec, Report::Start, None, ts(131 * MINUTE));
         assert_eq!(fault(&spec, &reported, 160), "");
         let long = "heartbeat_long: running since 1970-01-01 02:11:00 UTC";
         assert_eq!(fault(&spec, &reported, 161), long);
+
         reported.take(&spec, Report::Failure, Some(3), ts(170 * MINUTE));
         assert_eq!(fault(&spec, &reported, 171), "heartbeat_failed: ended with exit code 3");
         reported.take(&spec, Report::Log, None, ts(172 * MINUTE));
@@ -345,14 +359,17 @@ mod tests {
     #[test]
     fn crontabs_have_a_time_zone() {
         let spec = job(r#""cron": "0 3 * * *", "time_zone": "Europe/Berlin""#);
-        // 2026-03-28 03:00:10 in Berlin; a day later clocks go forward, and 3 o'clock comes an hour earlier.
+        // 2026-03-28 03:00:10 in Berlin. Daylight saving time starts the next day, so the next run
+        // is an hour earlier in UTC.
         let ended = 1_774_663_210_000;
         let reported = Reported { ended_at: Some(ts(ended)), ..Reported::default() };
         let due = standing(&spec, &reported, ts(ended)).due_at;
         assert_eq!(utc(due), "2026-03-29 01:00:00 UTC");
-        // A report that is a few seconds early, because of a fast clock, still counts for its run.
+
+        // A ping that is a few seconds early because of clock skew still counts for its run.
         let early = Reported { ended_at: Some(ts(ended - 12_000)), ..Reported::default() };
         assert_eq!(standing(&spec, &early, ts(ended)).due_at, due);
+
         assert!(problems(&job(r#""cron": "@daily""#)).is_empty());
         for (options, field) in [
             (r#""cron": "0 25 * * *""#, "heartbeat.cron"),

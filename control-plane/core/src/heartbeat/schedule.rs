@@ -1,4 +1,4 @@
-//! When a job is due.
+//! Computes when a job's next ping is due.
 
 use super::{Crontab, Reported};
 use crate::time::{TimeDelta, Timestamp};
@@ -9,43 +9,47 @@ use hyperverge_protocol::problem::FieldProblem;
 use jiff::tz::TimeZone;
 use std::ops::Range;
 
-/// How much too early a job may report, ms, because the clock of its host is fast.
+/// How early a ping may arrive, to allow for a fast clock on the job's host.
 const EARLY_MS: TimeDelta = TimeDelta::from_secs(30);
 
-/// Why a job would never be due.
+/// Validates a heartbeat monitor's schedule, returning any errors that would stop it from ever
+/// being due.
 pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
     let cron = (spec.kind == Kind::Heartbeat).then(|| crontab(&spec.heartbeat));
     cron.and_then(Result::err).into_iter().collect()
 }
 
-/// When the next report is due after the last one.
+/// Returns when the next ping is due.
 pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> Timestamp {
     let last = reported.ended_at.unwrap_or(reported.watched_since);
     let began = reported.started_at.filter(|began| Some(*began) <= reported.ended_at);
     let due_at = match crontab(&spec.heartbeat) {
         Ok(Some(cron)) => next_run(&cron, began.unwrap_or(last), last).unwrap_or(Timestamp::MAX),
-        // A crontab that cannot be read is refused when the monitor is saved.
+        // Invalid cron expressions are rejected when the monitor is saved, so the error case is
+        // only a fallback.
         Ok(None) | Err(_) => began.unwrap_or(last).saturating_add(millis(spec.interval)).max(last),
     };
     reported.carryover().and_then(|it| it.due_at).map_or(due_at, |earliest| earliest.max(due_at))
 }
 
-/// The run after one that `began` and `ended`. A run that began just before its time is that run.
+/// Returns the scheduled run that follows the run from `started_at` to `ended_at`. A run that
+/// started just before a scheduled time counts as that scheduled run.
 fn next_run(cron: &Crontab, began: Timestamp, ended: Timestamp) -> Option<Timestamp> {
     let next = cron.next(ended)?;
     let Some(after) = cron.next(next).filter(|_| next - began <= EARLY_MS) else {
         return Some(next);
     };
-    // A job that runs every minute is more likely slow than half a minute early.
+    // Scale the tolerance to the schedule: a job that runs every minute is more likely to be slow
+    // than 30 seconds early.
     Some(if next - began <= (after - next) / 6 { after } else { next })
 }
 
-/// The time within which the next report comes, if the job works.
+/// Returns the time range in which a healthy job's next ping should arrive.
 pub(super) fn expected(spec: &MonitorSpec, reported: &Reported) -> Range<Timestamp> {
     if let Some(began) = reported.running() {
         return began..began.saturating_add(millis(spec.heartbeat.max_run));
     }
-    // People choose an interval with some room, so the job may report well before it ends.
+    // Users usually pad the interval, so a ping may arrive well before it is due.
     let early = if spec.heartbeat.cron.is_some() { EARLY_MS } else { millis(spec.interval) / 2 };
     let due = due(spec, reported);
     due.saturating_sub(early)..due.saturating_add(millis(spec.heartbeat.grace))

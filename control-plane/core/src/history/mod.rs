@@ -1,12 +1,12 @@
-//! Decides again from what is stored about one monitor.
+//! Replays decisions from a monitor's stored data.
 //!
-//! A [`History`] has the stored data of a monitor over a time: its specifications, its assignments,
-//! and which reports arrived when. A [`Replay`] goes through it moment by moment, with the same
-//! [`StreakCounter`], [`view`] and [`evaluate`] as at that time. `explain` uses it to show the
-//! state at a given time, and `backtest` to show what another policy would have decided.
+//! A [`History`] holds the monitor's specs, assignments and reports, with their arrival times. A
+//! [`Replay`] steps through it using the same [`StreakCounter`], [`view`] and [`evaluate`] as live
+//! evaluation. `explain` uses this to show the state at a given time, and `backtest` to try out a
+//! different policy.
 //!
-//! What was never stored cannot be replayed: whether the control plane was running, and
-//! confirmations that nobody requested.
+//! Replays can't account for anything that wasn't stored, such as control plane downtime or
+//! confirmations that were never requested.
 //!
 //! [`StreakCounter`]: crate::correlation::StreakCounter
 //! [`view`]: crate::correlation::view
@@ -25,32 +25,32 @@ use serde::{Deserialize, Serialize};
 pub use replay::{Replay, ReplayPolicy};
 pub use votes::{PastRegion, RegionAbility, Revocation};
 
-/// What is stored of one monitor.
+/// The stored data needed to replay one monitor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
-    /// In the order of their numbers.
+    /// The monitor's revisions, sorted by number.
     pub revisions: Vec<Revision>,
-    /// Every region the organisation has or had.
+    /// All of the organisation's regions, including retired regions.
     pub regions: Vec<Place>,
-    /// The assignments, in the order of `assigned_at`.
+    /// The monitor's assignments, sorted by `assigned_at`.
     pub assignments: Vec<PastAssignment>,
-    /// The reports of the regions, in the order of `received_at`.
+    /// The reports from all regions, sorted by `received_at`.
     pub arrivals: Vec<Arrival>,
-    /// How far agents had reported, besides what the reports of this monitor show.
+    /// Agents' reporting progress, in addition to the progress carried by this monitor's reports.
     pub marks: Vec<Mark>,
-    /// When agents were distrusted.
+    /// The periods during which agents were distrusted.
     #[serde(rename = "discredits")]
     pub distrust_periods: Vec<DistrustPeriod>,
     #[serde(default)]
     pub abilities: Vec<RegionAbility>,
     #[serde(default)]
     pub revocations: Vec<Revocation>,
-    /// Only the record needs them.
+    /// Successes that were only reported as counts. Only used to compute the verdict history.
     #[serde(default)]
     pub successes: Vec<CountedSuccesses>,
 }
 
-/// Slots whose checks succeeded. The agent had no room for their results.
+/// A range of slots whose checks succeeded, but whose results the agent discarded to save space.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CountedSuccesses {
     pub region_id: RegionId,
@@ -59,14 +59,14 @@ pub struct CountedSuccesses {
     pub last_slot: i64,
 }
 
-/// A specification that the monitor had.
+/// One version of a monitor's spec.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revision {
     pub number: i64,
     pub spec: MonitorSpec,
-    /// It is valid from here until the next one.
+    /// When the revision took effect. It applies until the next revision is created.
     pub created_at: Timestamp,
-    /// It deleted the monitor.
+    /// Whether this revision deleted the monitor.
     pub deleted: bool,
 }
 
@@ -74,10 +74,11 @@ pub struct Revision {
 pub struct Place {
     pub id: RegionId,
     pub name: String,
-    /// `["*"]` includes only regions that have this.
+    /// When the region's first agent joined. The `*` wildcard only matches regions where this is
+    /// set.
     pub first_agent_at: Option<Timestamp>,
     pub retired_at: Option<Timestamp>,
-    /// The newest time in which it was private.
+    /// Start of the most recent period in which the region was private.
     #[serde(default)]
     pub private_from: Option<Timestamp>,
     #[serde(default)]
@@ -90,13 +91,13 @@ impl Place {
             && self.private_until.is_none_or(|at| at > now)
     }
 
-    /// Whether it could have assignments at `now`.
+    /// Returns `true` if the region could be assigned monitors at `now`.
     fn is_known(&self, now: Timestamp) -> bool {
         self.first_agent_at.is_some_and(|at| at <= now) && self.retired_at.is_none_or(|at| at > now)
     }
 }
 
-/// An assignment of the monitor to an agent of a region.
+/// A current or past assignment of the monitor to an agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PastAssignment {
     pub region_id: RegionId,
@@ -115,40 +116,41 @@ impl PastAssignment {
     }
 }
 
-/// A report of a region.
+/// A region's report and the time at which it was received.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Arrival {
-    /// When it was stored. Reports of one transaction have the same time.
+    /// When the report was stored. Reports from the same transaction share this time.
     pub received_at: Timestamp,
     pub region_id: RegionId,
     pub revision: i64,
     pub step: SlotReport,
-    /// How far its agent had reported with the same batch.
+    /// The agent's reporting progress, from the batch that contained this report.
     pub through: Through,
 }
 
-/// How far an agent had reported with a batch, if that is stored.
+/// The time up to which a batch declared its agent's results to be complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Through {
-    /// The batch said so.
+    /// The batch included this watermark.
     Said(Timestamp),
-    /// The batch did not say.
+    /// The batch didn't include a watermark.
     Unsaid,
-    /// What the batch said is deleted. The agent had reported at least the batch's own slots.
+    /// The watermark has been deleted, but the agent had reported at least up to the batch's own
+    /// slots.
     Forgotten,
 }
 
-/// An agent had reported everything up to a time.
+/// Records that an agent had reported all of its results up to a given time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
     pub agent_id: String,
-    /// When it said so.
+    /// When the watermark was received.
     pub received_at: Timestamp,
     pub through: Timestamp,
 }
 
-/// An agent was distrusted for a time.
+/// A period during which an agent was distrusted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DistrustPeriod {
     pub agent_id: String,
@@ -157,33 +159,34 @@ pub struct DistrustPeriod {
 }
 
 impl DistrustPeriod {
-    /// Whether it ended after `since` and by `now`.
+    /// Returns `true` if the period ended after `since` and no later than `now`.
     fn ended(&self, since: Timestamp, now: Timestamp) -> bool {
         self.until.is_some_and(|until| since < until && until <= now)
     }
 }
 
 impl History {
-    /// The valid specification at `now`. `None` before the first one and after the deletion.
+    /// Returns the revision in effect at `now`, or `None` if the monitor was deleted or didn't
+    /// exist yet.
     pub fn in_force(&self, now: Timestamp) -> Option<&Revision> {
         let newest = self.revisions.iter().rfind(|revision| revision.created_at <= now);
         newest.filter(|revision| !revision.deleted)
     }
 
-    /// The revision with this number.
+    /// Looks up a revision by number.
     pub fn revision(&self, number: i64) -> Option<&Revision> {
         let place = self.revisions.binary_search_by_key(&number, |revision| revision.number);
         self.revisions.get(place.ok()?)
     }
 
-    /// When the monitor was first paused or deleted after the revision with this number.
+    /// Returns when the monitor was first paused or deleted after revision `number`.
     pub fn paused_after(&self, number: i64) -> Option<Timestamp> {
         let later = self.revisions.partition_point(|revision| revision.number <= number);
         let mut later = self.revisions[later..].iter();
         later.find(|one| one.deleted || !one.spec.enabled).map(|one| one.created_at)
     }
 
-    /// Whether the agent that had the monitor in this region was distrusted at `now`.
+    /// Returns `true` if the monitor's agent in the given region was distrusted at `now`.
     pub fn is_region_distrusted(&self, region_id: RegionId, now: Timestamp) -> bool {
         !self.distrust_periods.is_empty()
             && self
@@ -191,13 +194,13 @@ impl History {
                 .is_some_and(|it| self.is_distrusted(&it.agent_id, now))
     }
 
-    /// The regions that `["*"]` included at `now`.
+    /// Returns the names of the regions that the `*` wildcard matched at `now`.
     fn known(&self, now: Timestamp) -> impl Iterator<Item = &str> {
         let known = self.regions.iter().filter(move |it| it.is_known(now) && !it.is_private(now));
         known.map(|place| place.name.as_str())
     }
 
-    /// The assignment in `region_id` at `now`.
+    /// Returns the assignment that was active in the given region at `now`.
     fn assignment(&self, region_id: RegionId, now: Timestamp) -> Option<&PastAssignment> {
         self.assignments
             .iter()
@@ -212,7 +215,7 @@ impl History {
         })
     }
 
-    /// Every time at which something other than a report may change the verdict, in order.
+    /// Returns the sorted times at which something other than a report could change the verdict.
     pub fn turns(&self) -> Vec<Timestamp> {
         let mut turns: Vec<Timestamp> = self.revisions.iter().map(|r| r.created_at).collect();
         for assignment in &self.assignments {
@@ -229,6 +232,7 @@ impl History {
         for revocation in &self.revocations {
             turns.extend([Some(revocation.from), revocation.until].into_iter().flatten());
         }
+
         turns.sort_unstable();
         turns.dedup();
         turns

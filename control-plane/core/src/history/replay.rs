@@ -1,4 +1,4 @@
-//! Replays a history, moment by moment.
+//! Steps through a monitor's history in time order.
 
 use super::{Arrival, History, Mark, PastRegion, Revision, Through};
 use crate::correlation::{
@@ -13,45 +13,45 @@ use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 
-/// Which policy decides.
+/// The policy to apply during a replay.
 #[derive(Debug, Clone, Copy)]
 pub enum ReplayPolicy<'a> {
-    /// Each specification, while it was valid.
+    /// Uses the spec that was in effect at each point in time.
     AsThen,
-    /// The policy and the regions of this one, whenever the monitor was enabled.
+    /// Uses this spec's policy and regions whenever the monitor was enabled.
     By(&'a MonitorSpec),
 }
 
-/// A replay at one moment.
+/// A cursor over a monitor's history that tracks the monitor's state at the current time.
 #[derive(Debug)]
 pub struct Replay<'a> {
     history: &'a History,
     asked: ReplayPolicy<'a>,
     now: Timestamp,
-    /// What is still to come, each in its order.
+    /// Reports that haven't been replayed yet, in order of arrival.
     arrivals: &'a [Arrival],
     marks: &'a [Mark],
     turns: Vec<Timestamp>,
-    /// How far each agent has reported.
+    /// The time up to which results are complete, keyed by agent ID.
     through: BTreeMap<&'a str, Timestamp>,
     newest: BTreeMap<(RegionId, i64), Newest>,
     rows: BTreeMap<RegionId, StateRow>,
     recent: RecentChecks,
     seats: Vec<MonitorRegion>,
-    /// The agent of each seat.
+    /// The ID of the agent assigned to each entry in `regions`.
     holders: Vec<Option<&'a str>>,
-    /// When a result becomes too old, which may change the verdict.
+    /// When the next result becomes stale, which may change the verdict.
     wakes_at: Option<Timestamp>,
     ending: Option<Ending>,
-    /// Something happened that may change the verdict.
+    /// Whether anything that could change the verdict has happened since the last evaluation.
     eventful: bool,
-    /// The newest verdict is up, and nothing fails.
+    /// Whether the latest verdict was up with no failing regions.
     steady: bool,
     verdict: Verdict,
 }
 
 impl<'a> Replay<'a> {
-    /// Starts before the first event of `history`.
+    /// Creates a replay positioned before the first event in `history`.
     pub fn new(history: &'a History, asked: ReplayPolicy<'a>) -> Self {
         let mut turns = history.turns();
         turns.reverse();
@@ -76,21 +76,24 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// The next moment at which something may change; `None`: nothing more happens.
+    /// Returns the next time at which the state may change, or `None` at the end of the history.
     pub fn next_moment(&self) -> Option<Timestamp> {
         let arrival = self.arrivals.first().map(|arrival| arrival.received_at);
         [arrival, self.turns.last().copied(), self.wakes_at].into_iter().flatten().min()
     }
 
-    /// Moves to `now`, which must not be after [`Self::next_moment`].
+    /// Advances to `now`, which must not be later than [`Self::next_event_at`].
     pub fn go(&mut self, now: Timestamp) {
         let (before, since) = (self.in_force(), self.now);
         self.now = now;
         self.ending = None;
-        // The row of a recovery is not stored. It counts only at its own moment.
+
+        // Drop recovery rows when time advances. They aren't stored, so they only apply at the time
+        // of the recovery.
         for seat in self.seats.iter_mut().filter(|_| now != since) {
             seat.row.take_if(|_| seat.region_id.is_none_or(|id| !self.rows.contains_key(&id)));
         }
+
         let mut turned = false;
         while self.turns.pop_if(|at| *at <= now).is_some() {
             turned = true;
@@ -105,12 +108,13 @@ impl<'a> Replay<'a> {
             self.take_seats();
             self.count_for_rate(&[]);
         }
+
         self.eventful |= turned || self.wakes_at.is_some_and(|at| at <= now);
         self.listen();
         self.wakes_at = self.next_wake();
     }
 
-    /// Moves through every moment until `now`.
+    /// Replays every event up to and including `now`.
     pub fn go_through(&mut self, now: Timestamp) {
         while let Some(at) = self.next_moment().filter(|at| *at <= now) {
             self.go(at);
@@ -119,13 +123,14 @@ impl<'a> Replay<'a> {
         self.go(now);
     }
 
-    /// Why the monitor's incident ends at this moment without a recovery.
+    /// Returns the reason, if any, to close the monitor's incident without a recovery at the
+    /// current time.
     pub fn ending(&self) -> Option<Ending> {
         self.ending
     }
 
-    /// The specification that decides at this moment. `None` while the monitor is disabled, deleted
-    /// or not created yet.
+    /// Returns the spec that applies at the current time, or `None` if the monitor is disabled,
+    /// deleted or not yet created.
     pub fn spec(&self) -> Option<&'a MonitorSpec> {
         let revision = self.in_force().filter(|revision| revision.spec.enabled)?;
         match self.asked {
@@ -134,23 +139,23 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// The seats at this moment, sorted by region name.
+    /// Returns the monitor's regions at the current time, sorted by name.
     pub fn seats(&self) -> &[MonitorRegion] {
         &self.seats
     }
 
-    /// The agents of these seats, in the same order.
+    /// Returns the ID of each region's agent, in the same order as `regions()`.
     pub fn holders(&self) -> &[Option<&'a str>] {
         &self.holders
     }
 
-    /// The evaluation at this moment. `None` without a specification.
+    /// Evaluates the monitor at the current time. Returns `None` if no spec applies.
     pub fn evaluation(&self) -> Option<Evaluation> {
         Some(vote(&self.seats, self.spec()?, self.verdict, self.now))
     }
 
-    /// The same, or `None` if it cannot differ from the previous one. While everything is steadily
-    /// up, nothing needs to be counted.
+    /// Evaluates the monitor, or returns `None` if the result can't have changed. This skips the
+    /// work while all regions are steadily up.
     pub fn changed_evaluation(&mut self) -> Option<Evaluation> {
         if self.steady && !self.eventful && self.rows.is_empty() {
             return None;
@@ -171,7 +176,8 @@ impl<'a> Replay<'a> {
         self.in_force().map_or(Some(Ending::Deleted), |now| Ending::of(before, &now.spec))
     }
 
-    /// Resets the rows of agents that are trusted again. Their earlier results do not count.
+    /// Resets the rows of agents that have regained trust, so that their earlier results don't
+    /// count.
     fn doubt(&mut self, since: Timestamp) {
         let (history, now) = (self.history, self.now);
         for period in history.distrust_periods.iter().filter(|one| one.ended(since, now)) {
@@ -194,7 +200,7 @@ impl<'a> Replay<'a> {
         for PastRegion { name, id: region_id, assignment, no_vote } in
             history.regions_at(spec, self.now)
         {
-            // An assignment of an older revision does not count.
+            // Ignore assignments for older revisions.
             let assignment = assignment.filter(|assignment| assignment.revision == revision.number);
             let held = assignment.map(|assignment| RegionAssignment {
                 revision: assignment.revision,
@@ -218,7 +224,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Takes the reports that arrived by now.
+    /// Processes the watermarks and reports received up to the current time.
     fn listen(&mut self) {
         let now = self.now;
         let marks = self.marks.partition_point(|mark| mark.received_at <= now);
@@ -227,6 +233,7 @@ impl<'a> Replay<'a> {
         for mark in heard {
             raise(&mut self.through, &mark.agent_id, mark.through);
         }
+
         let count = self.arrivals.partition_point(|arrival| arrival.received_at <= now);
         let (arrived, arrivals) = self.arrivals.split_at(count);
         self.arrivals = arrivals;
@@ -234,6 +241,7 @@ impl<'a> Replay<'a> {
             self.eventful |= !arrival.step.is_plain();
             self.hear(arrival);
         }
+
         if !heard.is_empty() || !arrived.is_empty() {
             self.count(arrived);
             self.count_for_rate(arrived);
@@ -260,7 +268,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Counts the reports that arrived together into the rows, region by region.
+    /// Updates each region's state row from a batch of reports that arrived together.
     fn count(&mut self, arrived: &[Arrival]) {
         let Some(spec) = self.spec() else { return };
         for (seat, holder) in self.seats.iter_mut().zip(&self.holders) {
@@ -274,6 +282,7 @@ impl<'a> Replay<'a> {
             if reports.is_empty() {
                 continue;
             }
+
             let newest = self.newest.get(&(region_id, held.revision)).copied();
             let rule = (held.revision, Thresholds::of(spec));
             let row = self.rows.get(&region_id).cloned();
@@ -296,7 +305,7 @@ impl<'a> Replay<'a> {
 
     fn remember(&mut self, arrival: &Arrival) {
         let SlotReport::Check(check) = &arrival.step else { return };
-        // A confirmation check does not stand for its slot, whose scheduled check may still come.
+        // Confirmation checks don't advance the slot, because its scheduled check may still arrive.
         let own = check.confirmation.is_none().then_some(check.slot);
         let seen = Newest { slot: own.unwrap_or(check.slot - 1), started_at: check.started_at };
         let newest = self.newest.entry((arrival.region_id, arrival.revision)).or_insert(seen);
@@ -304,7 +313,7 @@ impl<'a> Replay<'a> {
         newest.started_at = newest.started_at.max(seen.started_at);
     }
 
-    /// The first moment after now at which a result becomes too old.
+    /// Returns the next time at which a result becomes stale.
     fn next_wake(&self) -> Option<Timestamp> {
         let stale_after_ms = Thresholds::of(self.spec()?).stale_after_ms;
         let known = self.seats.iter().flat_map(|seat| {

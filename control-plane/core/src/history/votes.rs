@@ -1,4 +1,4 @@
-//! Finds the regions of a monitor at a past time, and which of them had a vote.
+//! Reconstructs a monitor's regions at a past time, and which of them counted towards the quorum.
 
 use super::{History, PastAssignment, Revision};
 use crate::assignment::seat_names;
@@ -8,17 +8,17 @@ use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 
-/// What the checks of one revision showed about a region.
+/// Whether a region was able to check one revision of a monitor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionAbility {
     pub region_id: RegionId,
     pub revision: i64,
-    /// When its first check started that succeeded or failed.
+    /// Start time of the region's first conclusive check, whether it passed or failed.
     pub able_at: Option<Timestamp>,
     pub has_refused: bool,
 }
 
-/// A time in which all agents of a region were revoked.
+/// A period during which all of a region's agents were revoked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revocation {
     pub region_id: RegionId,
@@ -26,18 +26,18 @@ pub struct Revocation {
     pub until: Option<Timestamp>,
 }
 
-/// A region of a monitor at one time.
+/// One of a monitor's regions at a given point in time.
 #[derive(Debug, Clone)]
 pub struct PastRegion<'a> {
     pub name: String,
-    /// `None`: no region of this name had an agent.
+    /// The region's ID, or `None` if no region with this name had an agent.
     pub id: Option<RegionId>,
     pub assignment: Option<&'a PastAssignment>,
     pub no_vote: Option<NoVote>,
 }
 
 impl History {
-    /// The regions that `spec` named at `now`, sorted by name.
+    /// Returns the regions that `spec` selected at `now`, sorted by name.
     pub fn regions_at(&self, spec: &MonitorSpec, now: Timestamp) -> Vec<PastRegion<'_>> {
         let same_target = self.same_target(now);
         let named = spec.regions.iter().map(String::as_str);
@@ -52,6 +52,7 @@ impl History {
             }
         });
         let mut regions: Vec<PastRegion<'_>> = regions.collect();
+
         let ability = |region: &PastRegion<'_>| {
             let shown = self.abilities.iter().filter(|one| {
                 Some(one.region_id) == region.id && same_target.contains(&one.revision)
@@ -66,6 +67,7 @@ impl History {
                 }),
             }
         };
+
         let abilities: Vec<Ability> = regions.iter().map(ability).collect();
         for (region, no_vote) in regions.iter_mut().zip(without_vote(&abilities)) {
             region.no_vote = no_vote;
@@ -73,11 +75,11 @@ impl History {
         regions
     }
 
-    /// The numbers of the revisions up to `now` that have had the target of that time.
+    /// Returns the range of consecutive revisions, ending at `now`, that share the same target.
     fn same_target(&self, now: Timestamp) -> std::ops::RangeInclusive<i64> {
         let past = || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
         let Some(newest) = past().next() else { return 0..=0 };
         let other = past().find(|one: &&Revision| !one.spec.has_target_of(&newest.spec));
-        other.map_or(0, |other| other.number + 1)..=newest.number
+        other.map_or(0, |revision| revision.number + 1)..=newest.number
     }
 }

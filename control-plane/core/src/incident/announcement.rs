@@ -1,10 +1,11 @@
-//! An incident is announced when nothing delays its alert any more. That depends on no channel.
+//! Tracks whether an incident has been *announced*, meaning that nothing delays its alert any
+//! longer. This is independent of any particular channel.
 
 use super::Finding;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// When an incident was last announced, and as what.
+/// The time and finding of an incident's latest announcement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Announcement {
     pub at: Timestamp,
@@ -12,7 +13,8 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    /// `present` is what the incident is about now. It is an outage unless it has low priority.
+    /// Creates an announcement for an incident with the `current` finding. It is recorded as an
+    /// outage unless it is low priority.
     pub fn new(is_low_priority: bool, present: Finding, at: Timestamp) -> Self {
         let finding =
             if is_low_priority { present.min(Finding::Unconfirmed) } else { Finding::Down };
@@ -20,21 +22,22 @@ impl Announcement {
     }
 }
 
-/// How far an incident is on its way to an announced outage.
+/// An incident's progress towards being announced as an outage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "StoredPhase", into = "StoredPhase")]
 pub enum OutagePhase {
     #[default]
     None,
-    /// It was due, but a silence, a maintenance window, a parent or stale results suppress it.
+    /// The announcement is due, but is suppressed by a silence, a maintenance window, a failing
+    /// dependency or stale results.
     Suppressed,
-    /// It waits for related incidents.
+    /// The announcement is waiting to be grouped with related incidents.
     Due,
     Announced,
 }
 
 impl OutagePhase {
-    /// `waiting` has a value if an announcement waits, which says whether that is suppressed.
+    /// Derives the phase. `pending` is `Some(is_suppressed)` while an announcement is pending.
     pub fn new(is_announced: bool, waiting: Option<bool>) -> Self {
         match (is_announced, waiting) {
             (true, _) => Self::Announced,
@@ -45,7 +48,7 @@ impl OutagePhase {
     }
 }
 
-/// The form in the evidence of all versions.
+/// The serialised form of `OutagePhase`, which is compatible with evidence stored by all versions.
 #[derive(Serialize, Deserialize)]
 struct StoredPhase {
     paged: bool,

@@ -1,4 +1,5 @@
-//! The condition of a channel. Other channels are notified if it accepts no notifications.
+//! Incidents for channels that fail to deliver notifications. They are reported through other
+//! channels.
 
 use super::{Closing, Condition, Details, Failure, Open};
 use crate::notification::clean;
@@ -6,12 +7,12 @@ use crate::recovery::{Ending, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
-/// The cause of such an incident.
+/// The cause recorded for channel incidents.
 pub const CAUSE: &str = "channel_fails";
-/// How long a channel fails before it is reported, ms. Its receiver may only be restarting.
+/// How long a channel must fail before it is reported, since its receiver may just be restarting.
 pub const FAILS_MS: TimeDelta = TimeDelta::from_mins(5);
 
-/// `why` is the last error of its receiver.
+/// Returns the condition for a failing channel, given the last `error` from its receiver.
 pub fn failing(name: &str, since: Timestamp, why: &str, now: Timestamp) -> Condition {
     let (name, why, lasted) = (clean(name), clean(why), elapsed(now.saturating_since(since)));
     let summary = format!("the channel {name} has accepted no notification for {lasted}: {why}");
@@ -20,7 +21,8 @@ pub fn failing(name: &str, since: Timestamp, why: &str, now: Timestamp) -> Condi
     Failure { details, ..Failure::warning(CAUSE, summary, since, reason) }.into()
 }
 
-/// A channel that is not marked as failing any more. `accepted_at`: its newest delivery.
+/// Returns the condition for a channel that is no longer marked as failing. `accepted_at` is the
+/// time of its latest successful delivery.
 pub fn cleared(
     open: &Open,
     name: &str,
@@ -38,7 +40,7 @@ pub fn cleared(
     Closing::new(summary, "its receiver accepted a notification").if_proven(Some(proof))
 }
 
-/// A channel that somebody has deleted, disabled or changed.
+/// Returns the condition for a failing channel that was deleted, disabled or edited.
 pub fn unwatched(name: &str, ending: Ending) -> Condition {
     let summary = format!("the channel {} was {ending} while it failed", clean(name));
     Closing::new(summary, "it has accepted no notification since").because(ending)

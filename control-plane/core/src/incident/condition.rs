@@ -1,4 +1,8 @@
-//! What each subject answers about itself. `life_cycle.rs` compares that with its open incident.
+//! The input to the incident state machine.
+//!
+//! A *subject* is anything that can have an incident, such as a monitor, an agent or an SLO. Each
+//! kind of subject has its own health rules, but reports the result as a `Condition`, so that
+//! `life_cycle.rs` can open, update and resolve all incidents in the same way.
 
 use super::{Details, Intent};
 use crate::correlation::{RegionView, Scope, Verdict};
@@ -6,58 +10,72 @@ use crate::recovery::{End, Ending, Proof};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 
-/// The condition of a subject.
+/// The result of evaluating a subject's health.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Condition {
+    /// Opens an incident, or updates the open incident if the failure has changed.
     Failing(Box<Failure>),
-    /// It is well, but flaps. Its incident stays open for a while.
+    /// The subject is healthy but has been flapping, so its incident stays open until it is stable.
     Settling(Proof, Closing),
+    /// Resolves the open incident, if any, and records whether the subject actually recovered.
     Over(End, Closing),
-    /// No observation shows a change.
+    /// There is no evidence of a change, so an open incident stays open.
+    ///
+    /// This does not imply that the subject is healthy: there may simply be no data.
     Unseen,
 }
 
-/// What fails.
+/// An ongoing failure, with everything needed to open or update an incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub verdict: Verdict,
     pub scope: Scope,
     pub severity: Severity,
+    /// Machine-readable cause, such as `certificate_days`.
     pub cause: Option<String>,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub summary: String,
     pub since: Timestamp,
-    /// An open incident takes `since` as its start too.
+    /// Whether `started_at` replaces the start time of an open incident when it is updated.
+    ///
+    /// Monitors set this because an outage starts when a quorum of regions is failing, which can be
+    /// later than the regional failure that opened the incident.
     pub moves_start: bool,
     pub regions: Vec<RegionView>,
     pub details: Details,
     pub notify: Notify,
+    /// Human-readable explanations of why the incident was opened or updated.
     pub reasons: Vec<String>,
 }
 
-/// The notification that a failure asks for.
+/// Determines when a `Failure` requests a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Notify {
-    /// One of low priority after this wait, if it begins or gets worse.
+    /// Requests a low-priority notification when the incident opens or gets worse.
+    ///
+    /// The delay allows related incidents to be grouped into one notification.
     IfWorse { wait_ms: TimeDelta },
-    /// This one, with any change.
+    /// Requests the given notification if the incident opens or changes in any way. With `None`,
+    /// the change is recorded silently.
     With(Option<Intent>),
 }
 
-/// The words for the end of a failure.
+/// The update applied to an incident when it resolves or starts settling.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Closing {
     pub summary: String,
     pub severity: Severity,
-    /// `None` keeps those of the incident.
+    /// New region states, or `None` to leave the incident's regions unchanged.
     pub regions: Option<Vec<RegionView>>,
-    /// `None` keeps those of the incident.
+    /// New details, or `None` to leave the incident's details unchanged.
     pub details: Option<Box<Details>>,
     pub reasons: Vec<String>,
 }
 
 impl Failure {
-    /// A warning about something else than a target. People are notified at once.
+    /// Creates a warning that requests an immediate, low-priority notification.
+    ///
+    /// Use this for problems other than failed checks, such as an offline agent or low disk space.
     pub fn warning(cause: &str, summary: String, since: Timestamp, reason: &str) -> Self {
         Self {
             verdict: Verdict::Unknown,
@@ -76,7 +94,7 @@ impl Failure {
 }
 
 impl Closing {
-    /// The end of a warning.
+    /// Creates the resolution for an incident opened with `Failure::warning`.
     pub fn new(summary: String, reason: &str) -> Self {
         Self {
             summary,
@@ -87,18 +105,22 @@ impl Closing {
         }
     }
 
-    /// The subject is well if there is a proof, and unseen otherwise.
+    /// Returns a condition that resolves the incident only if there is proof of recovery.
+    ///
+    /// Requiring proof ensures that missing data is never mistaken for a recovery.
     pub fn if_proven(self, proof: Option<Proof>) -> Condition {
         proof.map_or(Condition::Unseen, |proof| Condition::Over(End::Recovered(proof), self))
     }
 
+    /// Returns a condition that resolves the incident even though the subject may still be failing,
+    /// for example because its monitor was disabled.
     pub fn because(self, ending: Ending) -> Condition {
         Condition::Over(End::Unrecovered(ending), self)
     }
 }
 
 impl Condition {
-    /// The sentence about a failure.
+    /// Returns the failure's summary, or `None` for any other condition.
     pub fn summary(&self) -> Option<&str> {
         if let Self::Failing(failure) = self { Some(&failure.summary) } else { None }
     }

@@ -1,4 +1,4 @@
-//! The facts of an incident that have no column of their own. Sentences are made from them.
+//! Incident data that has no database column of its own. Summaries are generated from this data.
 
 use super::Delay;
 use crate::ids::ChannelId;
@@ -7,37 +7,40 @@ use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Stored as JSON with the incident.
+/// Additional incident data, stored as JSON.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Details {
-    /// Of two failures with one verdict and scope, the higher stage is worse.
+    /// Ranks failures that have the same verdict and scope. Higher is worse.
     #[serde(skip_serializing_if = "is_default")]
     pub stage: i64,
-    /// How often it was bad news again: an outage returned to its quorum, or a failure rate began or became total.
+    /// Number of times that the incident got worse again: the outage regained its quorum, or a
+    /// failure rate started or became a full outage.
     #[serde(skip_serializing_if = "is_default")]
     pub relapses: u32,
-    /// The channels for which an objective's bad time is no news, because they know its outages.
+    /// Channels that aren't notified of an SLO incident, because they already know about the
+    /// underlying outages.
     #[serde(skip_serializing_if = "is_default")]
     pub spared: BTreeSet<ChannelId>,
-    /// What the summary names. Another set is a change.
+    /// The items listed in the summary. The incident is updated whenever this set changes.
     #[serde(skip_serializing_if = "is_default")]
     pub members: BTreeSet<String>,
-    /// The settings of an objective that decide what is bad. An end after an edit is no recovery.
+    /// The SLO settings that define downtime. Stored so that an incident that ends because of an
+    /// edit isn't treated as a recovery.
     #[serde(skip_serializing_if = "is_default")]
     pub definition: Option<String>,
-    /// The share of a failure rate.
+    /// Percentage of failed checks, for a failure rate incident.
     #[serde(skip_serializing_if = "is_default")]
     pub percent: Option<u32>,
-    /// The monitor's failure when it last had its quorum.
+    /// The monitor's failure as of the last time that it reached the quorum.
     #[serde(skip_serializing_if = "is_default")]
     pub quorum: Option<QuorumFailure>,
     #[serde(skip_serializing_if = "is_default")]
     pub end: Option<EndFacts>,
-    /// Set if the summary says how long the failure lasted.
+    /// The parts of the recovery summary. Set if the summary includes the failure's duration.
     #[serde(skip_serializing_if = "is_default")]
     pub recovery: Option<RecoveryWords>,
-    /// Why people hear of it late.
+    /// Why the incident was reported late.
     #[serde(skip_serializing_if = "is_default")]
     pub delay: Option<Delay>,
     /// The delivery error of a failing channel.
@@ -45,32 +48,32 @@ pub struct Details {
     pub delivery_error: Option<String>,
 }
 
-/// A failure that has reached its quorum, or lacks only regions without data for it.
+/// A failure that reached the quorum, or only fell short because some regions had no data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuorumFailure {
-    /// Only these regions can show its recovery.
+    /// The regions that failed. Only these regions can prove a recovery.
     pub regions: Vec<FailedRegion>,
-    /// What they saw, in a few words.
+    /// A short description of the error that the regions observed.
     pub seen: Option<String>,
     pub rule: Option<FailureRule>,
 }
 
-/// The part of a policy that a person can raise above a failure.
+/// The policy thresholds that a user could raise so that an ongoing failure no longer qualifies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureRule {
     pub quorum: Quorum,
-    /// The share of failed checks from which the monitor is degraded.
+    /// Percentage of failed checks at which the monitor is degraded.
     pub rate_percent: Option<u32>,
 }
 
-/// What the sentence about a recovery has after the duration.
+/// The parts of a recovery summary that follow the duration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecoveryWords {
-    /// Names the regions that saw the failure and have no data.
+    /// A clause listing the regions that failed and now have no data.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unseen: Option<String>,
     pub rest: String,
-    /// The target answered although it should not.
+    /// Whether the failure was an inverted check, where the target responded although it shouldn't.
     #[serde(default, skip_serializing_if = "is_default")]
     pub was_inverted: bool,
 }

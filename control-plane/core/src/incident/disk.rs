@@ -1,16 +1,17 @@
-//! The condition of the database's disk.
+//! Incidents for low disk space on the database's volume.
 
 use super::{Closing, Condition, Failure, Open};
 use crate::capacity::NOTIFIED_DAYS;
 use crate::recovery::{Ending, Observation, Proof};
 use crate::time::Timestamp;
 
-/// The cause of such an incident.
+/// The cause recorded for disk space incidents.
 pub const CAUSE: &str = "disk_full_soon";
-/// With this margin, the incident does not open and resolve in turns.
+/// Extra headroom required to resolve the incident, so that it doesn't flap.
 const MARGIN_DAYS: i64 = 7;
 
-/// `days`: until it is full, if it ever is. `free_bytes`: what was measured at `now`.
+/// Returns the disk's condition, given the `free_bytes` measured at `now`. `days_until_full` is
+/// `None` if the disk isn't expected to fill up.
 pub fn condition(
     open: Option<&Open>,
     days: Option<i64>,
@@ -21,6 +22,7 @@ pub fn condition(
         let summary = "the disk of the database cannot be measured any more".to_owned();
         return Closing::new(summary, "watch it on its own host").because(Ending::Unobserved);
     };
+
     let when = match days {
         Some(0) => "today".to_owned(),
         Some(1) => "in 1 day".to_owned(),
@@ -34,6 +36,7 @@ pub fn condition(
             return Closing::new(summary, "it will not be full within weeks").if_proven(proof);
         }
     };
+
     let summary = format!(
         "the disk of the database is full {when}: {free} MB are free. Make room, or keep results \
          for fewer days"

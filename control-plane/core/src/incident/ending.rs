@@ -1,4 +1,4 @@
-//! Decides how and when the incident of a monitor ends.
+//! Decides when and how a monitor's incident resolves.
 
 use super::life_cycle::failing_regions;
 use super::severity::with_cause;
@@ -8,29 +8,31 @@ use crate::recovery::{End, Ending, FailedRegion, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A result that is older on arrival has waited on its agent, ms.
+/// A result that arrives later than this is assumed to have been queued on its agent.
 const LATE_MS: TimeDelta = TimeDelta::from_secs(5);
 
 impl Open {
-    /// The regions that can show its recovery.
+    /// Returns the regions that failed, and so can prove that the incident has recovered.
     fn failed_regions(&self) -> Vec<FailedRegion> {
         let present = || Finding::stored(self.verdict, self.scope).failed_regions(&self.regions);
         self.details.quorum.as_ref().map_or_else(present, |quorum| quorum.regions.clone())
     }
 
-    /// Shows that a region which saw the failure has recovered.
+    /// Returns proof that a region that failed has recovered, if there is any.
     pub fn proof(&self, evaluation: &Evaluation) -> Option<Proof> {
         Proof::of_regions(&self.failed_regions(), &evaluation.regions)
     }
 
-    /// Regions that saw it fail and have no data now. Nobody knows whether it recovered there.
+    /// Returns the regions that failed and now have no data, so that their recovery can't be
+    /// confirmed.
     pub fn unseen<'a>(&self, evaluation: &'a Evaluation) -> Vec<&'a RegionView> {
         let failing: BTreeSet<&str> = failing_regions(&self.regions).map(|it| it.0).collect();
         evaluation.of(RegionState::Unknown).filter(|now| failing.contains(&*now.region)).collect()
     }
 }
 
-/// The end of an incident that no good check has caused, if there is one.
+/// Returns a condition that closes the incident for a reason other than a successful check, if such
+/// a reason applies.
 pub(super) fn without_recovery(input: &Input, open: &Open) -> Option<Condition> {
     let Input { name, labels, evaluation, .. } = input;
     let ending = ending(input, open).filter(|_| evaluation.verdict != Verdict::Down)?;
@@ -51,10 +53,12 @@ fn ending(input: &Input, open: &Open) -> Option<Ending> {
     if open.is_rate() && (input.is_rate_off || (is_above_share && !evaluation.is_rate())) {
         return Some(Ending::RuleOff);
     }
+
     let mut failed = open.failed_regions();
     if failed.is_empty() || open.proof(evaluation).is_some() {
         return None;
     }
+
     failed.retain(|it| it.state != RegionState::Unknown);
     let view = |it: &FailedRegion| evaluation.regions.iter().find(|now| now.region == it.region);
     let is_removed = |it: &FailedRegion| view(it).is_none() || input.revoked.contains(&it.region);
@@ -62,6 +66,7 @@ fn ending(input: &Input, open: &Open) -> Option<Ending> {
     let is_below = evaluation.verdict == Verdict::Up || (open.is_outage() && !evaluation.is_rate());
     let is_raised =
         rules.is_some_and(|(then, _)| then.quorum.votes(evaluation.seats) < evaluation.needed);
+
     if failed.iter().all(is_removed) {
         Some(Ending::Rescoped)
     } else if !open.is_announced() && evaluation.down == 0 && failed.iter().all(is_distrusted) {
@@ -71,7 +76,7 @@ fn ending(input: &Input, open: &Open) -> Option<Ending> {
     }
 }
 
-/// The end of an incident whose monitor has recovered.
+/// Returns the condition that resolves an incident after its monitor has recovered.
 pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: Timestamp) -> Condition {
     let (evaluation, end) = (&input.evaluation, End::Recovered(proof));
     let (remains, unseen) = (sentence::remains(evaluation), open.unseen(evaluation));
@@ -80,6 +85,7 @@ pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: Timestamp
         Some(_) => "the outage is over, and a warning remains",
     };
     let why = format!("{why}: {}", evaluation.arithmetic());
+
     let (remains, lasted) =
         (remains.unwrap_or_default(), recovered_at(input, now) - open.started_at);
     let mut details = open.details.clone();
@@ -90,6 +96,7 @@ pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: Timestamp
         let words = details.recovery.insert(sentence::recovery_words(open, &unseen, &remains));
         sentence::recovered(&input.name, lasted, words, None)
     };
+
     let mut closing = closing(open, &input.labels, (summary, &why));
     (closing.regions, closing.details) = (Some(evaluation.regions.clone()), Some(details.into()));
     let lost = unseen.iter().map(|it| format!("{} saw it fail and has no data now", it.region));
@@ -99,10 +106,11 @@ pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: Timestamp
     Condition::Over(end, closing)
 }
 
-/// When the failure of an incident that resolves at `now` ended.
+/// Returns when the failure actually ended, for an incident that resolves at `now`.
 pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
     let Some(open) = &input.open else { return now };
-    // After flapping, the target is up since its resolution was first delayed.
+
+    // For a flapping incident, the recovery happened at the start of the settling period.
     let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
     let is_seen = open.unseen(&input.evaluation).is_empty();
     let is_local = Finding::stored(open.verdict, open.scope) == Finding::Local && !open.is_outage();
@@ -115,22 +123,26 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
         .unwrap_or(now)
 }
 
-/// When a failure below the quorum ended, if that was long before its incident opened. After an
-/// absence, each region delivers its old results in turn. That is no flapping.
+/// Returns the recovery time of a failure below the quorum that ended well before its incident
+/// opened.
+///
+/// This happens when regions deliver their backlogs one after another following downtime, and
+/// shouldn't count as flapping.
 pub(super) fn over_before(open: &Open, evaluation: &Evaluation) -> Option<Timestamp> {
     let is_quiet = !open.is_alerting() && !open.flaps && open.widest_down.is_none();
     let ended_at = last_recovery(open, evaluation);
     ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - *at > LATE_MS)
 }
 
-/// When the last of the regions recovered that failed or were slow.
+/// Returns when the last of the failed or slow regions recovered.
 fn last_recovery(open: &Open, evaluation: &Evaluation) -> Option<Timestamp> {
     let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
     let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
     recovered.filter_map(|region| region.since).max()
 }
 
-/// Resolves the incident of the monitor `name`, because it is deleted, disabled or restored.
+/// Closes the incident of the monitor called `name`, because the monitor was deleted, disabled or
+/// restored.
 pub fn end(
     name: &str,
     labels: &BTreeMap<String, String>,
@@ -142,7 +154,7 @@ pub fn end(
     resolve(open, labels, (end, None), words, now)
 }
 
-/// Ends an incident with a summary and its reason.
+/// Resolves an incident. `text` contains the summary and the reason.
 pub(super) fn resolve(
     open: &Open,
     labels: &BTreeMap<String, String>,

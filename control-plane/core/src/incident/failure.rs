@@ -1,4 +1,4 @@
-//! Describes the failure of a monitor, and the notification that it asks for.
+//! Builds the description of a monitor's failure, and decides which notification to request.
 
 use super::life_cycle::failing_regions;
 use super::severity::with_cause;
@@ -11,7 +11,7 @@ use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
-/// The failure of a monitor that gets a new incident.
+/// Builds the failure that opens a new incident.
 pub(super) fn opened(input: &Input, finding: Finding, now: Timestamp) -> Failure {
     let evaluation = &input.evaluation;
     let quiet = finding != Finding::Down;
@@ -27,11 +27,12 @@ pub(super) fn opened(input: &Input, finding: Finding, now: Timestamp) -> Failure
     failure((input, None), finding, began.unwrap_or(now), intent, "")
 }
 
-/// The failure of a monitor with an open incident.
+/// Builds the failure that updates an open incident.
 pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: Timestamp) -> Failure {
     let evaluation = &input.evaluation;
     let returns = returns(open, evaluation);
-    // A region that only lost its data does not fail.
+    // Compare failing regions rather than scopes, because a region that only lost its data isn't
+    // failing.
     let grew =
         failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
     let everywhere = evaluation.scope == Some(Scope::Global) && grew;
@@ -42,9 +43,11 @@ pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: Timesta
     let later = now + input.group_wait_ms;
     let ask = |kind, due_at| Some(Intent { kind, due_at, quiet: finding != Finding::Down });
     let is_worse = finding > Finding::stored(open.verdict, open.scope);
+
     let (intent, why_silent) = match open.phase {
         _ if finding != Finding::Down => {
-            // What remains of an outage gets its own incident.
+            // Don't notify about a warning left over from an outage, because it gets its own
+            // incident.
             let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
             let is_news = is_new && !open.is_announced();
             (ask(NoticeKind::Opened, later).filter(|_| is_news), "it did not get worse")
@@ -59,15 +62,19 @@ pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: Timesta
         _ if returns && flaps() => {
             (None, "it fails and recovers too often to notify people each time")
         }
-        // Other regions follow within moments, and the same notification covers them.
+        // After reaching the quorum again, wait so that one notification also covers the regions
+        // that fail moments later.
         _ => (ask(NoticeKind::Widened, if returns { later } else { now }), ""),
     };
-    // People are notified of an outage that began with the quorum, not with the first region.
+
+    // Report the outage as starting when the quorum was reached, rather than when the first region
+    // failed.
     let degrades = finding == Finding::Degraded && intent.is_some() && !open.stays_warning;
     let begins = degrades || (returns && open.phase == OutagePhase::None);
     let began = evaluation.since.filter(|_| begins);
     let since = began.unwrap_or(open.started_at);
     let mut failure = failure((input, Some(open)), finding, since, intent, why_silent);
+
     let is_relapse = intent.is_some() && (returns || is_total || is_new_rate);
     failure.details.relapses = open.details.relapses + u32::from(is_relapse);
     if let Some(before) =
@@ -79,7 +86,7 @@ pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: Timesta
     failure
 }
 
-/// Whether an incident below its quorum reaches it, for the first time or again.
+/// Returns `true` if an incident that was below the quorum has now reached it.
 pub(super) fn returns(open: &Open, evaluation: &Evaluation) -> bool {
     open.verdict != Verdict::Down && evaluation.verdict == Verdict::Down
 }
@@ -97,6 +104,7 @@ fn failure(
         Finding::NoData => Finding::missing(evaluation),
         _ => cause(open, evaluation),
     };
+
     let before = open.and_then(|open| open.details.quorum.as_ref());
     let is_rest =
         !finding.is_outage() && !evaluation.is_rate() && open.is_some_and(Open::is_outage);
@@ -106,6 +114,7 @@ fn failure(
         rule: input.rule,
     });
     let quorum = quorum.or_else(|| before.cloned());
+
     Failure {
         verdict,
         scope,
@@ -134,8 +143,8 @@ fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String 
     }
 }
 
-/// The most frequent cause. It stays while no other is more frequent. An outage never takes the cause
-/// of what fails below the quorum.
+/// Returns the most common cause, keeping the incident's current cause in a tie. An outage never
+/// adopts the cause of a failure below the quorum.
 fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
     let before = open.and_then(|open| open.cause.clone());
     let votes = |cause: &Option<String>| {

@@ -1,4 +1,4 @@
-//! What a monitor's incident is about, and when missing data is worth one.
+//! Classifies a monitor's problem, and decides when missing data warrants an incident.
 
 use crate::correlation::{
     Evaluation, RegionState, RegionView, Scope, TOKEN_SERVER, TOO_FEW_REGIONS, Verdict,
@@ -8,26 +8,27 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use std::collections::BTreeMap;
 
-/// How long regions without data may keep a failing monitor from its quorum before people are
-/// notified, ms.
+/// How long to wait before notifying users of a failure that only misses the quorum because some
+/// regions have no data.
 pub const UNCONFIRMED_AFTER_MS: TimeDelta = TimeDelta::from_mins(2);
-/// How long a monitor may have no data before people are notified, ms.
+/// How long a monitor may have no data before users are notified.
 pub const NO_DATA_AFTER_MS: TimeDelta = TimeDelta::from_mins(5);
-/// The same if its token server fails, ms. Then the other clients of that server fail too.
+/// How long a monitor's token server may fail before users are notified. This is short, because the
+/// server's other clients are affected too.
 const NO_TOKEN_AFTER_MS: TimeDelta = TimeDelta::from_secs(15);
 
-/// What a monitor's incident is about, the least severe first.
+/// The kind of problem behind a monitor's incident, ordered from least to most severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Finding {
-    /// It fails or is slow in fewer regions than its quorum, and the others see it healthy.
+    /// Fewer regions than the quorum are failing or slow, and the rest are healthy.
     Local,
     /// Too few regions have data for a verdict.
     NoData,
-    /// Degraded by its quorum.
+    /// A quorum of regions is degraded.
     Degraded,
-    /// It fails, and only regions without data keep it from its quorum.
+    /// Some regions are failing, and the regions without data could complete the quorum.
     Unconfirmed,
-    /// Down by its quorum.
+    /// A quorum of regions is down.
     Down,
 }
 words!(
@@ -41,8 +42,8 @@ words!(
 );
 
 impl Finding {
-    /// What `evaluation` means at `now`. `unknown_since`: since when the verdict is unknown
-    /// although results were due.
+    /// Classifies `evaluation` at `now`. `unknown_since` is when the verdict became unknown while
+    /// results were expected.
     pub(super) fn of(
         evaluation: &Evaluation,
         unknown_since: Option<Timestamp>,
@@ -62,7 +63,7 @@ impl Finding {
         }
     }
 
-    /// What a stored incident is about, by its verdict and scope.
+    /// Derives the finding from a stored incident's verdict and scope.
     pub fn stored(verdict: Verdict, scope: Scope) -> Self {
         match (verdict, scope) {
             (Verdict::Down, _) => Self::Down,
@@ -73,12 +74,13 @@ impl Finding {
         }
     }
 
-    /// Whether people are woken for it. Everything else is a warning.
+    /// Returns `true` if the finding is severe enough to page users. All other findings are
+    /// warnings.
     pub fn is_outage(self) -> bool {
         self >= Self::Unconfirmed
     }
 
-    /// The regions whose next good checks can show that it is over.
+    /// Returns the regions whose successful checks can prove a recovery from this finding.
     pub(super) fn failed_regions(self, regions: &[RegionView]) -> Vec<FailedRegion> {
         FailedRegion::among(regions, self.failed_states())
     }
@@ -92,7 +94,7 @@ impl Finding {
         }
     }
 
-    /// The scope to store with it.
+    /// Returns the scope to store for this finding.
     pub(super) fn scope(self, evaluation: &Evaluation) -> Scope {
         match self {
             Self::Local | Self::Unconfirmed => Scope::Local,
@@ -102,7 +104,7 @@ impl Finding {
         }
     }
 
-    /// The most frequent reason of the regions without data.
+    /// Returns the most common reason among the regions without data.
     pub(super) fn missing(evaluation: &Evaluation) -> Option<String> {
         let mut votes: BTreeMap<&str, u32> = BTreeMap::new();
         let silent = evaluation.of(RegionState::Unknown);

@@ -1,38 +1,38 @@
-//! Detects flapping: an incident that keeps coming back stays one incident.
+//! Detects flapping, so that a recurring failure stays a single incident.
 //!
-//! A turn is an opening, a resolution, or the return to the quorum of an incident that people were
-//! notified of. If a resolution would be one turn too many within the policy's window, the monitor
-//! flaps:
+//! A *transition* is an incident opening, resolving, or reaching the quorum again after users were
+//! notified. A monitor is flapping if resolving its incident would reach the policy's limit on
+//! transitions per window. In that case:
 //!
-//! - The incident stays open, and nobody is notified.
-//! - It resolves with one notification when the target has been healthy for `settle` without a
-//!   break. Later recoveries of this incident must settle too, however far apart they are.
-//!   A person can end that wait while the target is up.
-//! - Nobody is notified of a return to the quorum that would be one turn too many.
+//! - The incident stays open, and no notification is sent.
+//! - The incident resolves, with one notification, once the target has been continuously healthy
+//!   for `settle`. Every later recovery of the same incident must also settle, however much time
+//!   has passed. A user can skip the wait while the target is up.
+//! - Reaching the quorum again sends no notification if that transition reaches the limit.
 //!
-//! Turns below the quorum, and turns whose notification was suppressed, are counted apart from the
-//! others.
+//! Transitions that were below the quorum, or whose notification was suppressed, are counted
+//! separately.
 
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Flap;
 use serde::{Deserialize, Serialize};
 
-/// How many turns are stored. A policy cannot ask for more.
+/// Maximum number of transitions stored, which also caps the limit that a policy can set.
 pub const TURNS: usize = 32;
 
-/// An opening, a resolution or a return to the quorum.
+/// A point at which an incident opened, resolved or reached the quorum again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Turn {
     pub at: Timestamp,
-    /// The quorum was reached: people were notified, or were to be.
+    /// Whether the quorum was reached, so that a notification was sent or scheduled.
     #[serde(rename = "loud")]
     pub is_outage: bool,
 }
 
-/// The `flap` of a policy, as numbers.
+/// The flap detection settings from a monitor's policy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
-    /// 0 disables the detection.
+    /// Number of transitions within the window that counts as flapping, or 0 to disable detection.
     pub changes: u32,
     pub within_ms: TimeDelta,
     pub settle_ms: TimeDelta,
@@ -44,12 +44,12 @@ impl Rule {
         Self { changes: flap.changes, within_ms: ms(flap.within.0), settle_ms: ms(flap.settle.0) }
     }
 
-    /// Whether `next` is one turn too many after `turns`.
+    /// Returns `true` if adding `next` to `transitions` reaches the flapping limit.
     pub fn flaps(self, turns: &[Turn], next: Turn) -> bool {
         self.changes > 0 && self.counted(turns, next) + 1 >= self.changes as usize
     }
 
-    /// How many of `turns` count towards `next`.
+    /// Counts the transitions of the same kind as `next` in the window that precedes it.
     pub fn counted(self, turns: &[Turn], next: Turn) -> usize {
         let counts = |turn: &&Turn| {
             turn.is_outage == next.is_outage
@@ -59,13 +59,13 @@ impl Rule {
     }
 }
 
-/// Clears `is_outage` in the turns from `since` on, because nobody was notified of them.
+/// Clears `is_outage` on the transitions at or after `since`, because nobody was notified of them.
 pub fn unheard(turns: &[Turn], since: Timestamp) -> Vec<Turn> {
     let heard = |turn: &Turn| Turn { is_outage: turn.is_outage && turn.at < since, ..*turn };
     turns.iter().map(heard).collect()
 }
 
-/// Adds a turn, and forgets the oldest.
+/// Appends a transition, dropping the oldest if the list is full.
 pub fn turned(turns: &[Turn], next: Turn) -> Vec<Turn> {
     let kept = turns.len().saturating_sub(TURNS - 1);
     turns[kept..].iter().copied().chain([next]).collect()

@@ -1,12 +1,13 @@
-//! The condition of a region or an agent that is offline. It concerns the fleet, not a target.
+//! Incidents for offline regions and agents. These concern the fleet rather than a monitored
+//! target.
 //!
-//! | offline | after one minute | after five minutes |
+//! | Offline | After one minute | After five minutes |
 //! |---|---|---|
-//! | every agent of a region | routes that name regions are notified | the scope becomes `global` |
-//! | one agent of several in a region | | an incident opens with the scope `global` |
+//! | All agents in a region | Routes that match regions are notified | The scope becomes `global` |
+//! | One of several agents in a region | | A `global` incident opens |
 //!
-//! A quarantined agent has an incident with the scope `global` at once. With that scope, the
-//! default channels are notified too.
+//! A quarantined agent gets a `global` incident immediately. Global incidents also notify the
+//! default channels.
 
 use super::{Closing, Condition, Failure, Intent, Notify, Open};
 use crate::correlation::{RegionState, RegionView, SILENT, Scope};
@@ -17,15 +18,15 @@ use crate::recovery::{Ending, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
-/// The cause of the incident of a quarantined agent.
+/// The cause recorded for a quarantined agent's incident.
 const QUARANTINED: &str = "quarantined";
 
-/// Whether an incident with this cause is about an agent or a region that delivers no results.
+/// Returns `true` if `cause` means that an agent or region isn't delivering results.
 pub fn is_absence(cause: Option<&str>) -> bool {
     matches!(cause, Some(SILENT | QUARANTINED))
 }
 
-/// A region whose agents are all offline.
+/// Returns the condition for a region whose agents are all offline.
 pub fn region_offline(
     name: &str,
     region: &SilentRegion,
@@ -38,6 +39,7 @@ pub fn region_offline(
         count => format!("its {count} agents"),
     };
     let summary = format!("region {name} is offline: no heartbeat from {agents} for {quiet_for}");
+
     let mut failure = Failure {
         scope: Scope::Regional,
         regions: vec![RegionView {
@@ -51,17 +53,19 @@ pub fn region_offline(
     failure.into()
 }
 
-/// A region that has been offline for minutes.
+/// Returns the escalated condition for a region that has been offline for five minutes.
 pub fn region_long_offline(name: &str, open: &Open, now: Timestamp) -> Condition {
     let summary =
         format!("region {name} has had no agent online for {}", elapsed(now - open.started_at));
-    // For the default channels, it begins now.
+    // Send an opening notification, because the default channels haven't heard about this incident
+    // yet.
     let notify = Notify::With(Some(Intent { kind: NoticeKind::Opened, due_at: now, quiet: true }));
     Failure { notify, regions: open.regions.clone(), ..offline(summary, name, open.started_at) }
         .into()
 }
 
-/// An agent that has been offline for minutes while others of its region are online.
+/// Returns the condition for an agent that has been offline for five minutes while others in its
+/// region are online.
 pub fn agent_offline(
     name: &str,
     region: &str,
@@ -76,7 +80,7 @@ pub fn agent_offline(
     offline(summary, region, last_heard_at).into()
 }
 
-/// An agent that the control plane has quarantined.
+/// Returns the condition for an agent that the control plane has quarantined.
 pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition {
     let summary = format!(
         "agent {name} of region {region} is quarantined, and its results are refused. Usually two \
@@ -87,7 +91,7 @@ pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition 
     Failure { regions, ..Failure::warning(QUARANTINED, summary, now, reason) }.into()
 }
 
-/// An agent that does not count as offline any more.
+/// Returns the condition for an offline agent that has since reconnected or been removed.
 pub fn agent_back(
     fleet: &Input,
     (id, name): (&str, &str),
@@ -99,6 +103,7 @@ pub fn agent_back(
         let summary = format!("agent {name} was offline for {after}, and was then removed");
         return Closing::new(summary, "it is not enrolled any more").because(Ending::Deleted);
     };
+
     let summary = format!("agent {name} is online again after {after}");
     Closing::new(summary, "it sends heartbeats").if_proven(heard(
         agent.last_heartbeat_at,
@@ -107,7 +112,8 @@ pub fn agent_back(
     ))
 }
 
-/// A region that does not count as offline any more.
+/// Returns the condition for an offline region that has since reconnected or lost all of its
+/// agents.
 pub fn region_back(
     fleet: &Input,
     (id, name): (RegionId, &str),
@@ -121,13 +127,15 @@ pub fn region_back(
         let summary = format!("region {name} was offline for {after}, and has no agent left");
         return closing(summary, "the region has no agent left").because(Ending::Deleted);
     }
+
     let agents = fleet.agents.iter().filter(|agent| agent.region_id == id && !agent.barred);
     let proof = agents.filter_map(|agent| heard(agent.last_heartbeat_at, open, now)).next();
     let summary = format!("region {name} is online again after {after}");
     closing(summary, "an agent of the region is online").if_proven(proof)
 }
 
-/// The incident began with the last heartbeat, so only a later one counts.
+/// Returns proof of recovery if a heartbeat arrived strictly after the incident's start, which is
+/// itself the time of a heartbeat.
 fn heard(last_heartbeat_at: Option<Timestamp>, open: &Open, now: Timestamp) -> Option<Proof> {
     Proof::from_observation(
         last_heartbeat_at.map(Observation::AgentHeartbeat),

@@ -1,4 +1,4 @@
-//! Opens and resolves incidents for what only the record shows.
+//! Opens and resolves incidents for outages and recoveries that only appear in the verdict history.
 
 use super::ending::resolve;
 use super::sentence::{self, FOUND_LATE};
@@ -11,15 +11,16 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// Why an outage was found late.
+/// The reason why an outage was detected late.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Delay {
-    /// No control plane was running, or it had no database.
+    /// No control plane was running, or the database was unavailable.
     Absence,
-    /// The agents did not reach the control plane.
+    /// The agents couldn't reach the control plane.
     Connection,
-    /// Its end arrived before its failures counted, for example because an edit restarted them.
+    /// The recovery arrived before enough failures had been counted, for example because an edit
+    /// reset the streaks.
     Overtaken,
 }
 
@@ -34,18 +35,20 @@ impl Delay {
     }
 }
 
-/// An outage that is over and has no incident.
+/// A past outage for which no incident was opened.
 #[derive(Debug, Clone)]
 pub struct FoundOutage<'a> {
     pub spec: &'a MonitorSpec,
     pub span: Range<Timestamp>,
     pub worst: &'a Evaluation,
-    /// `None`: its results were in time, and it was too short for the live verdict.
+    /// Why the outage was detected late, or `None` if its results arrived on time but it was too
+    /// short to affect the live verdict.
     pub delay: Option<Delay>,
     pub end: End,
 }
 
-/// Opens the incident of an outage of the record. Also returns the input that leads to it.
+/// Opens an incident for an outage found in the verdict history. Returns the planner input along
+/// with the change.
 pub fn opened_late(
     spec: &MonitorSpec,
     worst: &Evaluation,
@@ -60,7 +63,8 @@ pub fn opened_late(
     Some((input, opened))
 }
 
-/// Resolves an open incident because the record shows that the monitor was not down during `up`.
+/// Resolves an open incident because the verdict history shows that the monitor wasn't down during
+/// `up_period`.
 pub fn ended_late(
     spec: &MonitorSpec,
     open: &Open,
@@ -73,7 +77,8 @@ pub fn ended_late(
     resolve(open, &spec.labels, (end, Some(details)), (summary, &why), now)
 }
 
-/// The opening and the end of an outage's incident. People get one notification for both.
+/// Returns the changes that open and resolve an incident for a missed outage. Users get a single
+/// notification for both.
 pub fn found_late(
     outage: &FoundOutage<'_>,
     group_wait_ms: TimeDelta,
@@ -85,6 +90,7 @@ pub fn found_late(
         let why = "it was over before its results arrived".to_owned();
         (opened.intent, opened.reasons) = (None, vec![worst.arithmetic(), why]);
     }
+
     let open = Open {
         cause: opened.cause.clone(),
         regions: opened.regions.clone(),
@@ -92,13 +98,15 @@ pub fn found_late(
         phase: OutagePhase::new(false, opened.intent.map(|_| false)),
         ..Open::new(opened.verdict, opened.scope, span.start, now)
     };
+
     let (summary, details) = words(spec, &open, (span.end, end), ("", delay));
     let why = format!("the checks show an outage {}", from_to(span.start, Some(span.end)));
     let resolved = resolve(&open, &spec.labels, (end, Some(details)), (summary, &why), now)?;
     Some((input, opened, resolved))
 }
 
-/// The summary and the details of an outage's end. `more` follows what was seen.
+/// Builds the summary and details for the end of an outage. `suffix` is appended after the
+/// description of the failure.
 fn words(
     spec: &MonitorSpec,
     open: &Open,
@@ -116,6 +124,7 @@ fn words(
         End::Unrecovered(Ending::Disabled) => "was disabled",
         End::Unrecovered(_) => "got other regions or another quorum",
     };
+
     let (after, was, late) = (elapsed(lasted), sentence::was(open), sentence::late(delay));
     (format!("{name} {what} while it was down, after {after}{was}{more}{late}"), details)
 }

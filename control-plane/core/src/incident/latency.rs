@@ -1,10 +1,10 @@
-//! The subject of an incident about unusual latency (`crate::differences::incident`).
+//! Identifies the subject of a latency incident (see `crate::differences::incident`).
 
 use crate::ids::RegionId;
 use crate::notification::Labels;
 use url::form_urlencoded;
 
-/// The monitors with some labels, in one region or in all.
+/// The set of monitors that match `labels`, in either one region or all regions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LatencySubject {
     pub region_id: Option<RegionId>,
@@ -12,7 +12,7 @@ pub struct LatencySubject {
 }
 
 impl LatencySubject {
-    /// `all/team=shop`, or the same with the region's id.
+    /// Encodes the subject as an ID such as `all/team=shop` or `<region ID>/team=shop`.
     pub fn id(&self) -> String {
         let region = self.region_id.map_or_else(|| "all".to_owned(), |id| id.to_string());
         let labels =
@@ -20,7 +20,7 @@ impl LatencySubject {
         format!("{region}/{labels}")
     }
 
-    /// Reads what [`Self::id`] wrote.
+    /// Parses an ID produced by [`Self::id`].
     pub fn parse(id: &str) -> Self {
         let (region, labels) = id.split_once('/').unwrap_or_default();
         let labels = form_urlencoded::parse(labels.as_bytes()).into_owned().collect();

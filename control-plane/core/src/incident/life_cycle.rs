@@ -1,4 +1,5 @@
-//! Opens, changes and ends the incidents of all subjects. Nothing else can make a [`Change`].
+//! The incident state machine, shared by all subjects. This is the only module that can construct a
+//! [`Change`].
 
 use super::condition::{Closing, Condition, Failure, Notify};
 use super::{Details, EventKind, Finding, Intent, Open, OutagePhase};
@@ -9,27 +10,28 @@ use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 use std::cmp::Ordering;
 
-/// The shortest time between two changes of nothing but the cause, ms.
+/// Minimum time between updates that only change an incident's cause.
 const REWORD_AFTER_MS: TimeDelta = TimeDelta::from_mins(1);
-/// An incident shows the share of a failure rate again when it has grown by this many points.
+/// An incident is updated when its failure rate rises by this many percentage points.
 const GROWN_PERCENT: u32 = 10;
 
-/// A change of an incident.
+/// A change that opens, updates or resolves an incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     pub verdict: Verdict,
     pub scope: Scope,
     pub severity: Severity,
     pub cause: Option<String>,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub summary: String,
-    /// When the quorum was reached. Below the quorum, when the first region failed.
+    /// When the quorum was reached or, for incidents below the quorum, when the first region
+    /// failed.
     pub started_at: Timestamp,
     pub regions: Vec<RegionView>,
     pub intent: Option<Intent>,
-    /// Why this was decided.
+    /// Human-readable explanations of the decision.
     pub reasons: Vec<String>,
-    // Private, so that no other module can end an incident without an `End`.
+    // These fields are private so that other modules can't resolve an incident without an `End`.
     kind: EventKind,
     details: Details,
 }
@@ -43,19 +45,21 @@ impl Change {
         &self.details
     }
 
-    /// Whether the incident must settle before it resolves, given whether it had to `before`.
-    /// Flapping below the quorum does not delay the end of an outage that reaches it.
+    /// Returns `true` if the incident must settle before resolving, once this change is applied.
+    ///
+    /// An outage resets the flag, so that earlier flapping below the quorum doesn't delay its
+    /// resolution.
     pub fn flaps(&self, before: bool) -> bool {
         self.kind == EventKind::Delayed || (before && !self.opens_outage())
     }
 
-    /// Whether it asks for the first notification of an outage.
+    /// Returns `true` if this change requests the first notification for an outage.
     pub(super) fn opens_outage(&self) -> bool {
         self.intent.is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.quiet)
     }
 }
 
-/// Compares the condition of a subject with its open incident.
+/// Returns the change, if any, that brings a subject's open incident in line with its `condition`.
 pub fn follow(open: Option<&Open>, condition: Condition, now: Timestamp) -> Option<Change> {
     match (open, condition) {
         (None, Condition::Failing(failure)) => {
@@ -93,11 +97,11 @@ fn step(open: &Open, failure: &Failure, now: Timestamp) -> Option<EventKind> {
     }
 }
 
-/// Whether the cause or what fails has changed. A region that only loses its data, or has data
-/// again, is no change.
+/// Returns `true` if the cause or the set of failing items has changed. A region losing or
+/// regaining data doesn't count as a change.
 fn differs(open: &Open, failure: &Failure, now: Timestamp) -> bool {
     let shares = open.details.percent.zip(failure.details.percent);
-    let has_grown = shares.is_some_and(|(before, now)| now >= before + GROWN_PERCENT);
+    let has_grown = shares.is_some_and(|(old, new)| new >= old + GROWN_PERCENT);
     ((has_grown || open.cause != failure.cause) && now - open.changed_at >= REWORD_AFTER_MS)
         || open.is_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
         || open.details.members != failure.details.members
@@ -106,7 +110,8 @@ fn differs(open: &Open, failure: &Failure, now: Timestamp) -> bool {
         || !failing_regions(&open.regions).eq(failing_regions(&failure.regions))
 }
 
-/// `spares_fewer`: it concerns a channel that it did not concern before.
+/// Builds the change for an ongoing failure. `adds_channels` is set if a previously exempt channel
+/// is now affected.
 fn failing((kind, spares_fewer): (EventKind, bool), failure: Failure, now: Timestamp) -> Change {
     let Failure { verdict, scope, severity, cause, summary, regions, details, reasons, .. } =
         failure;
@@ -117,6 +122,7 @@ fn failing((kind, spares_fewer): (EventKind, bool), failure: Failure, now: Times
         (Notify::IfWorse { wait_ms }, _) => after(NoticeKind::Widened, wait_ms)
             .filter(|_| kind == EventKind::Widened || spares_fewer),
     };
+
     let started_at = failure.since;
     Change {
         verdict,
@@ -149,9 +155,11 @@ fn closed(kind: EventKind, open: &Open, closing: Closing) -> Change {
     }
 }
 
-/// Every end asks for a comparison, because a channel may hold an alert.
+/// Builds the intent for a resolution. Every resolution needs an intent, because a channel may have
+/// an alert to clear.
 fn end_intent(open: &Open, end: End, now: Timestamp) -> Intent {
-    // What only distrusted agents saw is withdrawn together with its waiting announcement.
+    // A failure that only distrusted agents observed is withdrawn, along with its pending
+    // announcement.
     let is_withdrawn = end == End::Unrecovered(Ending::Distrusted);
     let is_outage = open.is_announced() || (open.phase != OutagePhase::None && !is_withdrawn);
     Intent { kind: NoticeKind::Resolved, due_at: now, quiet: !is_outage }

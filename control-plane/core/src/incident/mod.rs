@@ -1,28 +1,30 @@
-//! Step 6: turns the condition of a subject into a change of its incident.
+//! Opens, updates and resolves incidents based on each subject's condition (step 6).
 //!
-//! Every subject answers with a [`Condition`], and [`follow`] compares that with its open incident.
-//! An incident ends as recovered only with a [`Proof`](crate::recovery::Proof). Missing data, an edit and a
-//! silence leave it open.
+//! Every subject reports a [`Condition`], which [`reconcile`] compares with the subject's open
+//! incident. An incident only resolves as recovered given a [`Proof`](crate::recovery::Proof), so
+//! missing data, edits and silences leave it open.
 //!
-//! | subject | its condition |
+//! | Subject | Source of the condition |
 //! |---|---|
-//! | monitor or job | [`plan()`]; [`end`] if it is deleted or disabled; [`found_late`] and [`ended_late`] by the record |
-//! | its certificate | [`certificate::plan`] |
-//! | region, agent | [`fleet`]; [`crate::vantage`] if it is distrusted |
-//! | channel, disk, secret manager | [`channel`], [`disk`], [`secret`] |
-//! | objective, slowdown | [`crate::objective::incident`], [`crate::differences::incident`] |
+//! | Monitor or job | [`plan()`]; [`close_unrecovered`] if deleted or disabled; [`backfill_incident`] and [`resolve_retroactively`] from the verdict history |
+//! | Certificate | [`certificate::plan`] |
+//! | Region, agent | [`fleet`]; [`crate::vantage`] if distrusted |
+//! | Channel, disk, secret manager | [`channel`], [`disk`], [`secret`] |
+//! | SLO, slowdown | [`crate::objective::incident`], [`crate::differences::incident`] |
 //!
-//! A subject has at most one open incident on each [`Track`]. That of a monitor changes as follows:
+//! A subject has at most one open incident per [`Track`]. A monitor's incident:
 //!
-//! - It opens when a region fails. Below the quorum it has low priority. If `unknown` lasts, that is
-//!   an incident too (`finding.rs`).
-//! - It widens when the quorum is reached, and narrows when fewer regions fail. If people know it as
-//!   a warning, the outage gets its own incident instead (`outage.rs`).
-//! - It resolves when a region that failed has recovered, the verdict is up and no region is down
-//!   (`ending.rs`). An outage also resolves if a warning remains. If it flaps, it must settle first.
+//! - Opens when a region fails, with low priority while below the quorum. A persistent `unknown`
+//!   verdict also opens an incident (see `finding.rs`).
+//! - Escalates when the quorum is reached, and de-escalates when fewer regions fail. If users were
+//!   already notified of a warning, the outage gets a separate incident instead (see `outage.rs`).
+//! - Resolves once a failed region has recovered, the verdict is up and no region is down (see
+//!   `ending.rs`). An outage resolves even if a warning remains. A flapping incident must settle
+//!   first.
 //!
-//! Every change has a sentence for people and its reasons. One that may matter to a receiver leaves
-//! an [`Intent`]. When that is due, [`crate::paging`] decides which channels get a message.
+//! Every change has a human-readable summary and reasons. Changes that may matter to recipients
+//! also create an [`Intent`]. When the intent is due, [`crate::paging`] decides which channels to
+//! notify.
 
 mod announcement;
 pub mod certificate;
@@ -90,7 +92,7 @@ words!(
     Resolved = "resolved"
 );
 
-/// The kind of an event in the timeline.
+/// The type of an event in an incident's timeline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EventKind {
     Opened,
@@ -98,17 +100,17 @@ pub enum EventKind {
     Narrowed,
     Changed,
     Acknowledged,
-    /// Somebody undid the acknowledgement.
+    /// A user withdrew the acknowledgement.
     Unacknowledged,
     Resolved,
     /// A notification was written to the outbox.
     Paged,
-    /// A notification or the resolution waits.
+    /// A notification or the incident's resolution was delayed.
     Delayed,
-    /// It became part of a group.
+    /// The incident joined a group.
     Grouped,
     Comment,
-    /// The record gave it another start or end.
+    /// The incident's start or end time was corrected from the verdict history.
     Corrected,
 }
 words!(
@@ -128,47 +130,48 @@ words!(
     Corrected = "corrected"
 );
 
-/// The input of the planner. It is stored with each change as evidence.
+/// The input to the monitor incident planner. It is stored with each change as evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
     /// The monitor's name.
     pub name: String,
     pub open: Option<Open>,
     pub evaluation: Evaluation,
-    /// How long the opening notification waits for related incidents, ms.
+    /// How long the opening notification waits to be grouped with related incidents.
     pub group_wait_ms: TimeDelta,
-    /// The monitor's labels. `severity` limits the severity of the incident.
+    /// The monitor's labels. The `severity` label caps the incident's severity.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
     #[serde(default)]
     pub flap: flap::Rule,
-    /// When incidents of this monitor last opened, resolved or returned to the quorum, the oldest
-    /// first.
+    /// Recent times at which the monitor's incidents opened, resolved or reached the quorum again,
+    /// oldest first.
     #[serde(default)]
     pub turns: Vec<flap::Turn>,
-    /// The monitor flaps, so its incident does not resolve before this time.
+    /// The earliest time at which the incident may resolve, if the monitor is flapping.
     #[serde(default)]
     #[serde(rename = "hold_until")]
     pub settle_until: Option<Timestamp>,
-    /// Who asks to end that wait. It ends only if the monitor has recovered.
+    /// The user who asked to skip the settling period. This only has an effect if the monitor has
+    /// recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait_ended_by: Option<String>,
-    /// Since when the verdict is unknown although results were due.
+    /// When the verdict became unknown, counting only time in which results were expected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_since: Option<Timestamp>,
-    /// When the outage ended, if the incident had one and it is over.
+    /// When the incident's outage ended, if it had an outage that has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovered_at: Option<Timestamp>,
-    /// The monitor's [`recheck_ms`]. Older evidence does not have it.
+    /// The monitor's [`recovery_window_ms`]. Absent from evidence stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recheck_ms: Option<TimeDelta>,
-    /// The monitor's `notify_after`, if it has one.
+    /// The monitor's `notify_after` delay, if configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notify_after_ms: Option<TimeDelta>,
-    /// The monitor's `failure_rate` is `false`.
+    /// Whether failure rate detection is disabled (`failure_rate: false`).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rate_off: bool,
-    /// Older evidence does not have it.
+    /// The monitor's current failure thresholds. Absent from evidence stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<FailureRule>,
     /// The regions whose agents are all revoked.
@@ -177,7 +180,7 @@ pub struct Input {
 }
 
 impl Input {
-    /// The input for a monitor without an incident and without a past.
+    /// Creates the input for a monitor with no open incident and no history.
     pub fn new(spec: &MonitorSpec, evaluation: Evaluation, group_wait_ms: TimeDelta) -> Self {
         let policy = &spec.policy;
         let rate_percent = policy.failure_rate.0.map(|shares| u32::from(shares.degraded.0));
@@ -203,22 +206,22 @@ impl Input {
     }
 }
 
-/// The decision of the planner.
+/// The output of the monitor incident planner.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Plan {
     pub change: Option<Change>,
-    /// The new [`Input::settle_until`]. The monitor must be evaluated again then.
+    /// The new value of [`Input::settle_until`]. The monitor must be evaluated again at that time.
     pub settle_until: Option<Timestamp>,
-    /// The new [`Input::turns`].
+    /// The new value of [`Input::transitions`].
     pub turns: Vec<flap::Turn>,
 }
 
-/// Asks for a decision about notifications when it is due.
+/// A request to decide, at `due_at`, whether to send a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Intent {
     pub kind: NoticeKind,
     pub due_at: Timestamp,
-    /// Low priority: the incident is not down by its quorum.
+    /// Whether the notification is low priority, because fewer regions than the quorum are down.
     #[serde(default)]
     pub quiet: bool,
 }

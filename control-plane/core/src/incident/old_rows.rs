@@ -1,5 +1,5 @@
-//! Reads facts from the sentences of incidents that version 0.3.0 or an older one wrote. No other
-//! code reads the summary of an incident.
+//! Recovers structured details from incident summaries written by version 0.3.0 or earlier. No
+//! other code parses summaries.
 
 use super::{Delay, Finding, Incident, QuorumFailure, RecoveryWords, Track};
 use crate::correlation::FAILURE_RATE;
@@ -16,7 +16,7 @@ const DELAYS: [(&str, Delay); 3] = [
     ("the outage was over before enough results had arrived", Delay::Overtaken),
 ];
 
-/// What those versions wrote when an incident ended without a recovery.
+/// The phrases that older versions used for incidents that ended without a recovery.
 const ENDINGS: [(&str, Ending); 15] = [
     (" was deleted", Ending::Deleted),
     (" was disabled while ", Ending::Disabled),
@@ -36,8 +36,10 @@ const ENDINGS: [(&str, Ending); 15] = [
 ];
 
 impl Incident {
-    /// Adds the details that an older version did not store. During an upgrade, it can also end an
-    /// incident that has some.
+    /// Fills in the details that older versions didn't store.
+    ///
+    /// The resolution details are handled separately, because during an upgrade an older version
+    /// can resolve an incident that a newer version opened.
     #[must_use]
     pub fn with_old_details(mut self) -> Self {
         if self.details.is_empty() {
@@ -61,9 +63,9 @@ impl Incident {
     }
 }
 
-/// How the incident with this summary ended.
+/// Infers how an incident ended from its summary.
 pub fn end(summary: &str) -> EndFacts {
-    // What follows may quote a target.
+    // Only search the first clause, because the rest may quote the target's response.
     let own = summary.split("; ").next().and_then(|it| it.split(". ").next()).unwrap_or(summary);
     let reason = ENDINGS.into_iter().find(|(words, _)| own.contains(words)).map(|(_, it)| it);
     EndFacts { kind: reason.map_or(EndKind::Recovered, Ending::kind), reason }
@@ -84,7 +86,7 @@ fn recovery(summary: &str) -> Option<RecoveryWords> {
     Some(RecoveryWords { unseen, rest: rest.to_owned(), was_inverted: false })
 }
 
-/// The failure of a monitor's open incident, if it has its quorum.
+/// Reconstructs the failure for a monitor's open incident, if it has reached the quorum.
 fn quorum(incident: &Incident) -> Option<QuorumFailure> {
     let finding = Finding::stored(incident.verdict, incident.scope);
     let is_open = incident.resolved_at.is_none() && incident.monitor_id().is_some();
@@ -97,7 +99,7 @@ fn quorum(incident: &Incident) -> Option<QuorumFailure> {
         .then(|| QuorumFailure { regions: failed.collect(), seen: incident.seen(), rule: None })
 }
 
-/// The share with which the message of a failure rate begins.
+/// Parses the percentage at the start of a failure rate message.
 fn percent(incident: &Incident) -> Option<u32> {
     let mut regions = incident.regions.iter();
     let region = regions.find(|region| region.reason.as_deref() == Some(FAILURE_RATE))?;

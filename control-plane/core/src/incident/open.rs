@@ -1,11 +1,11 @@
-//! An open incident, with what a change of it depends on.
+//! The planner's view of an open incident.
 
 use super::{Change, Details, OutagePhase};
 use crate::correlation::{RegionView, Scope, Verdict};
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// An open incident, as far as the planner needs it.
+/// The state of an open incident that is needed to plan changes to it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Open {
     pub verdict: Verdict,
@@ -13,22 +13,23 @@ pub struct Open {
     pub cause: Option<String>,
     pub regions: Vec<RegionView>,
     pub started_at: Timestamp,
-    /// The time of its first event.
+    /// Time of the incident's first event.
     #[serde(default)]
     pub opened_at: Timestamp,
-    /// The time of its newest event.
+    /// Time of the incident's latest event.
     pub changed_at: Timestamp,
     #[serde(flatten)]
     pub phase: OutagePhase,
-    /// Its resolution was delayed before, because it flaps.
+    /// Whether the incident's resolution has previously been delayed because of flapping.
     #[serde(default)]
     pub flaps: bool,
-    /// The widest scope it ever had while down.
+    /// The widest scope reached while the verdict was down, if it ever was.
     pub widest_down: Option<Scope>,
-    /// An outage gets an incident of its own beside it (`outage.rs`).
+    /// Whether this incident must remain a warning, so that an outage opens a separate incident
+    /// (see `outage.rs`).
     #[serde(default, rename = "is_noticed", skip_serializing_if = "std::ops::Not::not")]
     pub stays_warning: bool,
-    /// An earlier warning of the monitor is open too.
+    /// Whether the monitor also has an earlier warning incident that is still open.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_above_warning: bool,
     #[serde(default, skip_serializing_if = "Details::is_empty")]
@@ -36,7 +37,7 @@ pub struct Open {
 }
 
 impl Open {
-    /// An incident that has just opened.
+    /// Creates a newly opened incident.
     pub fn new(
         verdict: Verdict,
         scope: Scope,
@@ -60,7 +61,7 @@ impl Open {
         }
     }
 
-    /// The incident as it is stored after `change`, which opens or alters it at `now`.
+    /// Returns the incident as it will be stored once `change` has opened or updated it at `now`.
     pub fn after(before: Option<&Self>, change: &Change, now: Timestamp) -> Self {
         let Change { verdict, scope, started_at, .. } = *change;
         let before = before.cloned().unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
@@ -81,18 +82,18 @@ impl Open {
         }
     }
 
-    /// The verdict and the scope that it shows when it is resolved.
+    /// Returns the verdict and scope to display once the incident is resolved.
     pub(super) fn worst(&self) -> (Verdict, Scope) {
         let widest_down = self.widest_down.filter(|_| self.is_outage());
         widest_down.map_or((self.verdict, self.scope), |scope| (Verdict::Down, scope))
     }
 
-    /// Whether it was announced as an outage.
+    /// Returns `true` if the incident has been announced as an outage.
     pub fn is_announced(&self) -> bool {
         self.phase == OutagePhase::Announced
     }
 
-    /// Whether it was announced as an outage, or is about to be.
+    /// Returns `true` if the incident has been, or is about to be, announced as an outage.
     pub(super) fn is_alerting(&self) -> bool {
         self.phase >= OutagePhase::Due
     }

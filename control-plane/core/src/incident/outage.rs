@@ -1,7 +1,8 @@
-//! Keeps an outage apart from the warnings of its monitor.
+//! Keeps a monitor's outages separate from its warnings.
 //!
-//! Alerting services ignore news under the key of an alert that is acknowledged. So an outage never
-//! reuses the incident of a warning that people know, and it ends whatever warning remains.
+//! Alerting services ignore updates to an alert that has been acknowledged. An outage therefore
+//! never reuses the incident of a warning that users were notified of, and it resolves even if a
+//! warning remains.
 
 use super::{Finding, Input, Open};
 use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict};
@@ -9,19 +10,20 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// How long a result takes from an agent to a verdict, without the check itself, ms.
+/// Time for a finished check's result to travel from the agent and affect the verdict.
 const ARRIVAL_MS: TimeDelta = TimeDelta::from_secs(2);
-/// A region that failed this long before an outage is not expected to recover with it, ms.
+/// A region that started failing this long before an outage is assumed to have an unrelated
+/// problem, and isn't expected to recover with the others.
 const UNRELATED_MS: TimeDelta = TimeDelta::from_mins(10);
 
-/// The place of an incident among those of its subject. Each has at most one open incident.
+/// Distinguishes a subject's concurrent incidents. Each track has at most one open incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Track {
-    /// The certificate expires soon. This changes no verdict.
+    /// Warnings that the certificate expires soon, which don't affect the verdict.
     Certificate,
-    /// It follows the verdict. All other subjects than monitors have only this track.
+    /// Incidents that follow the verdict. Subjects other than monitors only use this track.
     Verdict,
-    /// An outage that began during a warning. The warning rests until the outage is over.
+    /// An outage that started during a warning. The warning isn't updated until the outage ends.
     Outage,
 }
 words!(
@@ -33,33 +35,35 @@ words!(
 );
 
 impl Open {
-    /// Whether the monitor was down, by its quorum or but for regions without data. An outage that
-    /// a failure rate has explained counts only if people were notified of it.
+    /// Returns `true` if a quorum of regions was down, or might have been but for regions without
+    /// data.
+    ///
+    /// An outage that turned out to be a failure rate only counts if users were notified of it.
     pub fn is_outage(&self) -> bool {
         (self.widest_down.is_some() && (self.is_announced() || !self.is_rate()))
             || Finding::stored(self.verdict, self.scope).is_outage()
     }
 
-    /// Whether it is about a failure rate.
+    /// Returns `true` if the incident is caused by an elevated failure rate.
     pub fn is_rate(&self) -> bool {
         self.cause.as_deref() == Some(FAILURE_RATE)
     }
 }
 
-/// How long every region takes for enough checks to be up again, ms.
+/// Returns how long it takes for every region to run enough checks to recover.
 pub fn recheck_ms(spec: &MonitorSpec) -> TimeDelta {
     let ms = TimeDelta::from_std;
     let checks = i64::from(spec.policy.recover_after.max(1));
     ms(spec.interval.0).saturating_mul(checks) + ms(spec.timeout().0) + ARRIVAL_MS
 }
 
-/// Whether `finding` needs another incident than the warning that is open.
+/// Returns `true` if `finding` needs its own incident alongside the open warning.
 pub(super) fn begins_beside(open: &Open, finding: Finding) -> bool {
     finding.is_outage() && open.stays_warning && !open.is_outage()
 }
 
-/// Whether an outage is over although something still fails. Regions that may only be the last ones
-/// to recover get the time for that.
+/// Returns `true` if the outage has ended even though some regions are still failing. Regions that
+/// may simply be the last to recover are given time to do so.
 pub(super) fn has_ended(input: &Input, open: &Open, now: Timestamp) -> bool {
     let evaluation = &input.evaluation;
     let Some(recheck_ms) = input.recheck_ms else { return false };
@@ -67,16 +71,21 @@ pub(super) fn has_ended(input: &Input, open: &Open, now: Timestamp) -> bool {
         return false;
     }
     if evaluation.is_rate() {
-        // People must get no all-clear. Only a warning below the outage can go on in its place.
+        // Don't report a recovery during a failure rate, unless an open warning can take over from
+        // the outage.
         return open.is_above_warning;
     }
-    // Without a warning that is open, a region that is only the last one would get a new incident.
+
+    // Without an open warning, require a much older failure, so that the last region to recover
+    // doesn't get a new incident.
     let lead = if open.is_above_warning { recheck_ms } else { recheck_ms.max(UNRELATED_MS) };
     let failed_before =
         |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - lead);
     let narrowed_at = (open.verdict != Verdict::Down).then_some(open.changed_at);
-    // The results of a region may be late. It must have seen a failure since the others recovered.
+    // A region's results may be delayed, so require a failure that happened after the other regions
+    // recovered.
     let fails_on = |at: Timestamp| now - at >= recheck_ms && evaluation.failed_at > Some(at);
+
     open.widest_down.is_none()
         || input.settle_until.is_some()
         || evaluation.of(RegionState::Down).all(failed_before)

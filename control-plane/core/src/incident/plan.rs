@@ -1,4 +1,4 @@
-//! Decides the condition of a monitor, and whether it flaps.
+//! Determines a monitor's condition, including whether it is flapping.
 
 use super::ending::{self, over_before, recovered_at};
 use super::failure::{altered, opened, returns};
@@ -13,10 +13,10 @@ use crate::recovery::Proof;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
-/// How long after the end of an incident a failure can still belong to it, ms.
+/// How long after an incident resolves a late failure may still be attributed to it.
 const ECHO_MS: TimeDelta = TimeDelta::from_secs(5);
 
-/// Plans the change of the incident at `now`.
+/// Plans the change to a monitor's incident at `now`.
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let evaluation = &input.evaluation;
     let is_slow = slow::is_incident(input.open.as_ref(), evaluation);
@@ -24,6 +24,7 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
         Finding::of(evaluation, input.unknown_since, now).or(is_slow.then_some(Finding::Local));
     let is_beside = |open: &&Open| finding.is_some_and(|it| outage::begins_beside(open, it));
     let open = input.open.as_ref().filter(|open| !is_beside(open));
+
     let (condition, settle_until) = match open {
         Some(open) => condition(input, open, (finding, is_slow), now),
         None => {
@@ -32,13 +33,14 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
             (present.map_or(Condition::Unseen, |it| opened(input, it, now).into()), None)
         }
     };
+
     let change = follow(open, condition, now);
     let turns = change.as_ref().map_or_else(|| input.turns.clone(), |it| turns(input, it, now));
     Plan { change, settle_until, turns }
 }
 
-/// Whether the newest failed check began before the last incident ended. A check that hangs ends
-/// after later ones, and belongs to that incident.
+/// Returns `true` if the latest failed check started before the previous incident resolved. A check
+/// that hangs can finish after later checks, but still belongs to that incident.
 fn is_echo(input: &Input, now: Timestamp) -> bool {
     let ended_at = input
         .turns
@@ -49,7 +51,7 @@ fn is_echo(input: &Input, now: Timestamp) -> bool {
     newest.zip(ended_at).is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
 }
 
-/// The condition of a monitor with an open incident, and until when it settles.
+/// Returns the condition of a monitor with an open incident, and the end of any settling period.
 fn condition(
     input: &Input,
     open: &Open,
@@ -60,13 +62,15 @@ fn condition(
     if let Some(over) = ending::without_recovery(input, open) {
         return (over, None);
     }
+
     let before = Finding::stored(open.verdict, open.scope);
     let failing = |finding| (altered(input, open, finding, now).into(), None);
-    // Without data the target is not known to be healthy, so settling starts again.
+    // Missing data restarts the settling period, because the target isn't known to be healthy.
     let unseen = (Condition::Unseen, None);
     if evaluation.verdict == Verdict::Unknown {
         return finding.filter(|finding| *finding > before).map_or(unseen, failing);
     }
+
     let is_in_doubt = evaluation.is_in_doubt && open.phase != OutagePhase::None;
     let proof = open.proof(evaluation).filter(|_| !is_in_doubt);
     match (finding, proof) {
@@ -75,14 +79,15 @@ fn condition(
             well(input, open, proof, now)
         }
         (None, None) => (Condition::Unseen, input.settle_until.filter(|_| is_in_doubt)),
-        // A slow region that begins to recover or fails once is no news.
+        // Don't update the incident when a slow region starts to recover or fails a single check.
         _ if is_slow && evaluation.slow_at.is_none() => unseen,
         (Some(finding), _) if evaluation.is_prolonged && finding == before => unseen,
         (Some(finding), _) => failing(finding),
     }
 }
 
-/// The monitor has recovered. If it flaps, it must settle first.
+/// Returns the condition of a monitor that has recovered. A flapping monitor must settle before its
+/// incident resolves.
 fn well(
     input: &Input,
     open: &Open,
@@ -93,17 +98,19 @@ fn well(
     let until = match input.settle_until {
         _ if input.wait_ended_by.is_some() => None,
         _ if open.is_rate() && !open.is_above_warning => None,
-        // If the clock was set back, the stored time may be too far away.
+        // Cap the stored deadline, in case the clock has moved backwards.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
         None if is_no_turn(input, open, now) => None,
         None => {
             let next = flap::Turn { at: now, is_outage: open.is_alerting() };
             let flaps = input.flap.flaps(&input.turns, next)
-                // An incident that flapped once must settle, however slowly it comes and goes.
+                // Once an incident has flapped it must always settle, however slowly it flaps
+                // afterwards.
                 || (open.flaps && input.flap.changes > 0);
             flaps.then_some(latest)
         }
     };
+
     let condition = match (until, input.settle_until) {
         (None, _) => ending::recovered(input, open, proof, now),
         (Some(_), None) => Condition::Settling(proof, settling(input, open, now)),
@@ -121,6 +128,7 @@ fn settling(input: &Input, open: &Open, now: Timestamp) -> Closing {
     let summary = format!(
         "{name} is flapping: {state}, and its incident stays open until it has been up for {settle}"
     );
+
     let mut closing = Closing {
         severity: with_cause((open.verdict, open.scope), open.cause.as_deref(), &input.labels),
         regions: Some(input.evaluation.regions.clone()),
@@ -130,7 +138,7 @@ fn settling(input: &Input, open: &Open, now: Timestamp) -> Closing {
     closing
 }
 
-/// Why it counts as flapping.
+/// Explains why the incident is considered to be flapping.
 fn too_many(input: &Input, open: &Open, now: Timestamp) -> String {
     let within = elapsed(input.flap.within_ms);
     let next = flap::Turn { at: now, is_outage: open.is_alerting() };
@@ -143,7 +151,7 @@ fn too_many(input: &Input, open: &Open, now: Timestamp) -> String {
     }
 }
 
-/// The turns to store after this change.
+/// Returns the transitions to store after applying `change`.
 fn turns(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Turn> {
     let turned = |is_outage| flap::turned(&input.turns, flap::Turn { at: now, is_outage });
     let has_just_turned = input.turns.last().is_some_and(|turn| turn.at == now);
@@ -153,16 +161,17 @@ fn turns(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Turn> {
         }
         (Some(open), EventKind::Resolved) if open.is_alerting() => turned(true),
         (Some(open), EventKind::Resolved) if !open.is_outage() => turned(false),
-        // Nobody was notified of this outage, so its turns get no `is_outage`.
+        // Nobody was notified of this outage, so its transitions are counted as warnings.
         (Some(open), EventKind::Resolved) => flap::turned(
             &flap::unheard(&input.turns, open.opened_at),
             flap::Turn { at: now, is_outage: false },
         ),
         (Some(open), _) if open.is_announced() && returns(open, &input.evaluation) => turned(true),
-        // What remains of an outage opens as that ends. The failure goes on, so this is no turn.
+        // A warning that opens as an outage resolves continues the same failure, so it isn't a
+        // transition.
         (None, _) if change.verdict == Verdict::Up && has_just_turned => input.turns.clone(),
-        // To reach the quorum is a turn, also for an open incident. A further low-priority
-        // notification of an open incident is no turn.
+        // Reaching the quorum is a transition even if the incident was already open. Another
+        // low-priority notification for an open incident is not.
         (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {
             Some(opens) if !opens.quiet || open.is_none() => turned(!opens.quiet),
             _ => input.turns.clone(),
@@ -170,8 +179,10 @@ fn turns(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Turn> {
     }
 }
 
-/// Whether an incident that ends does not count for flapping. Otherwise an outage that nobody knows
-/// would keep a warning open, and short failures would add up to `notify_after`.
+/// Returns `true` if a resolving incident should be ignored by flap detection.
+///
+/// This stops an unannounced outage from keeping a warning open, and brief failures from adding up
+/// to `notify_after`.
 fn is_no_turn(input: &Input, open: &Open, now: Timestamp) -> bool {
     let length = || recovered_at(input, now) - open.started_at;
     let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);

@@ -1,4 +1,4 @@
-//! The condition of a secret manager from which named secrets are refreshed.
+//! Incidents for secret managers that fail to refresh named secrets.
 
 use super::{Closing, Condition, Details, Failure, Open};
 use crate::notification::clean;
@@ -7,23 +7,25 @@ use crate::secrets::source::Manager;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
 
-/// The cause of such an incident.
+/// The cause recorded for secret manager incidents.
 pub const CAUSE: &str = "secrets_not_refreshed";
-/// How many refreshes in a row fail before people are warned. The manager may only be restarting.
+/// Number of consecutive failed refreshes before users are warned, since the manager may just be
+/// restarting.
 pub const FAILED_REFRESHES: i64 = 5;
-/// How many secrets a summary names.
+/// Maximum number of secrets listed in a summary.
 const NAMED: usize = 5;
 
-/// A secret that keeps its last value.
+/// A secret that couldn't be refreshed, and so keeps its last value.
 #[derive(Debug, Clone)]
 pub struct StaleSecret {
     pub name: String,
-    /// The first failed refresh, ms.
+    /// Time of the first failed refresh.
     pub since: Timestamp,
     pub why: String,
 }
 
-/// `refreshed_at`: when the manager last gave a value. A secret is refreshed every `refresh_ms`.
+/// Returns a secret manager's condition, given when it last returned a value (`refreshed_at`) and
+/// the refresh interval.
 pub fn condition(
     (manager, refreshed_at): (Manager, Option<Timestamp>),
     stale: &[StaleSecret],
@@ -53,6 +55,7 @@ pub fn condition(
             .if_proven(proof),
         };
     };
+
     let names: Vec<&str> = lasting.iter().take(NAMED).map(|it| it.name.as_str()).collect();
     let more = lasting.len() - names.len();
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
@@ -62,8 +65,10 @@ pub fn condition(
         first.name,
         clean(&first.why)
     );
+
     let members: BTreeSet<String> = lasting.iter().map(|it| it.name.clone()).collect();
-    // Each further secret is worse. Older versions did not store the names.
+    // Escalate whenever another secret goes stale. Skip this if no names are stored, as with older
+    // versions.
     let stage = open.map(|open| &open.details).map_or(0, |known| {
         known.stage + i64::from(!known.members.is_empty() && !members.is_subset(&known.members))
     });

@@ -1,4 +1,4 @@
-//! The sentences about incidents that people read.
+//! Builds the human-readable summaries of incidents.
 
 use super::{Delay, Finding, Open, RecoveryWords};
 use crate::correlation::TOKEN_SERVER;
@@ -10,15 +10,15 @@ use crate::time::TimeDelta;
 use crate::time_text::elapsed;
 use hyperverge_protocol::outcome::Reason;
 
-/// What follows the name in the sentence about a recovery, before the duration.
+/// The text between the monitor name and the duration in a recovery summary.
 pub(super) const UP_AGAIN: &str = " is up again after ";
-/// The same if a region that saw the failure has no data.
+/// Replaces `RECOVERED_PHRASE` when a region that failed has no data to confirm the recovery.
 pub(super) const UNSEEN: &str = " is no longer seen failing after ";
 
-/// How the sentence about an outage that was found late begins.
+/// The start of the sentence that explains why an outage was detected late.
 pub(super) const FOUND_LATE: &str = "This comes late";
 
-/// `checkout-api is down in 3 of 3 regions: connection refused`.
+/// Returns a summary such as `checkout-api is down in 3 of 3 regions: connection refused`.
 pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
     let seats = evaluation.seats;
     let failing = || {
@@ -26,6 +26,7 @@ pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> 
         names.collect::<Vec<_>>().join(", ")
     };
     let is_job = evaluation.regions.iter().any(|region| region.region == JOB);
+
     let what = match finding {
         Finding::Down | Finding::Degraded if evaluation.is_rate() => {
             let of_rate = |it: &&RegionView| it.reason.as_deref() == Some(FAILURE_RATE);
@@ -59,6 +60,7 @@ pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> 
             return format!("{name} cannot be checked: {}", without_data(evaluation));
         }
     };
+
     let cause = evaluation.cause.as_deref().map(|it| because(it, &evaluation.regions));
     let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
     let down = evaluation.of(RegionState::Down).filter(|_| finding == Finding::Degraded);
@@ -71,24 +73,26 @@ fn slow(evaluation: &Evaluation) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// `; it fails in eu-west: answers 500`.
+/// Returns a clause such as `; it fails in eu-west: answers 500`.
 fn fails(region: &RegionView) -> String {
-    let seen = region
+    let error = region
         .reason
         .as_deref()
         .map(|reason| seen(reason, region.message.as_deref(), region.failure.as_deref()));
-    let seen = seen.map(|seen| format!(": {seen}")).unwrap_or_default();
-    format!("; it fails in {}{seen}", region.region)
+    let suffix = error.map(|error| format!(": {error}")).unwrap_or_default();
+    format!("; it fails in {}{suffix}", region.region)
 }
 
+/// Describes the regions without data, for example
 /// `us-east has no agent online, ap-south has not reported yet`.
 fn without_data(evaluation: &Evaluation) -> String {
-    // The agent's message names the token server.
+    // For token errors, use the agent's message, because it identifies the token server.
     let lacks_token = |region: &&RegionView| region.reason.as_deref() == Some(TOKEN_SERVER);
     let token_server = evaluation.of(RegionState::Unknown).find(lacks_token);
     if let Some(message) = token_server.and_then(|region| region.message.clone()) {
         return message;
     }
+
     let silent = evaluation.of(RegionState::Unknown).map(|region| {
         let why = region.reason.as_deref().unwrap_or("pending");
         let why = match why {
@@ -102,6 +106,7 @@ fn without_data(evaluation: &Evaluation) -> String {
         };
         format!("{} {why}", region.region)
     });
+
     let Evaluation { seats, needed, .. } = *evaluation;
     let too_few = (1..needed)
         .contains(&seats)
@@ -113,7 +118,8 @@ fn without_data(evaluation: &Evaluation) -> String {
     }
 }
 
-/// What a region with this cause saw. A failed check counts before a slow one with the same reason.
+/// Describes the error observed by a region with the given `cause`, preferring regions that are
+/// down over those that are degraded.
 pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
     let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = with_cause.min_by_key(|region| region.state != RegionState::Down);
@@ -124,7 +130,7 @@ pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
     )
 }
 
-/// `checkout-api is up again after 3m 20s; it was: connection refused`.
+/// Returns a summary such as `checkout-api is up again after 3m 20s; it was: connection refused`.
 pub(super) fn recovered(
     name: &str,
     lasted_ms: TimeDelta,
@@ -145,7 +151,8 @@ pub(super) fn late(delay: Option<Delay>) -> String {
     delay.map(|delay| format!(". {}", delay.sentence())).unwrap_or_default()
 }
 
-/// `unseen`: the regions that saw it fail and have no data now. `more` follows what was seen.
+/// Builds the parts of a recovery summary. `without_data` lists the regions that failed and now
+/// have no data, and `suffix` is appended after the description of the failure.
 pub(super) fn recovery_words(open: &Open, unseen: &[&RegionView], more: &str) -> RecoveryWords {
     let lacks_data = |region: &&RegionView| match region.reason.as_deref().and_then(no_data) {
         Some(why) => format!("{} has no data ({why})", region.region),
@@ -157,7 +164,7 @@ pub(super) fn recovery_words(open: &Open, unseen: &[&RegionView], more: &str) ->
     RecoveryWords { unseen, rest: was(open) + more, was_inverted }
 }
 
-/// `; it was: connection refused`.
+/// Returns a clause such as `; it was: connection refused`.
 pub(super) fn was(open: &Open) -> String {
     let at_quorum = open.details.quorum.as_ref().and_then(|quorum| quorum.seen.clone());
     let seen = at_quorum.or_else(|| Some(because(open.cause.as_deref()?, &open.regions)));
@@ -168,7 +175,8 @@ pub(super) fn checked_again(name: &str, lasted_ms: TimeDelta) -> String {
     format!("{name} is checked again after {}, and is up", elapsed(lasted_ms))
 }
 
-/// The summary and the reason of an end that an evaluation finds. The failure may go on.
+/// Returns the summary and reason for an incident that evaluation closes while the failure may be
+/// ongoing.
 pub(super) fn unrecovered(
     name: &str,
     open: &Open,
@@ -200,7 +208,8 @@ pub(super) fn unrecovered(
     }
 }
 
-/// The same for a monitor that is deleted, disabled or restored.
+/// Returns the summary and reason for closing the incident of a monitor that was deleted, disabled
+/// or restored.
 pub(super) fn stopped(name: &str, ending: Ending) -> (String, &'static str) {
     let (what, why) = match ending {
         Ending::Deleted => ("was deleted", "the monitor was deleted"),
@@ -211,7 +220,8 @@ pub(super) fn stopped(name: &str, ending: Ending) -> (String, &'static str) {
     (format!("{name} {what} while its incident was open"), why)
 }
 
-/// `. It still fails in eu-west: answers 500`, if a warning remains after an outage.
+/// Describes the warning that remains after an outage, if any, for example
+/// `. It still fails in eu-west: answers 500`.
 pub(super) fn remains(evaluation: &Evaluation) -> Option<String> {
     let down: Vec<&str> = evaluation.of(RegionState::Down).map(|it| it.region.as_str()).collect();
     let what = match evaluation.verdict {
@@ -224,7 +234,7 @@ pub(super) fn remains(evaluation: &Evaluation) -> Option<String> {
     Some(format!(". It {what}{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))
 }
 
-/// Why a region has no data, if the reason is a word of the control plane.
+/// Describes why a region has no data, if `reason` is one of the control plane's own reason codes.
 fn no_data(reason: &str) -> Option<&'static str> {
     Some(match reason {
         "silent" => "no agent online",

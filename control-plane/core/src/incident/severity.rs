@@ -1,15 +1,17 @@
-//! The severity of an incident.
+//! Determines the severity of an incident.
 
 use crate::correlation::{Scope, TOKEN_SERVER, Verdict};
 use crate::severity::Severity;
 use std::collections::BTreeMap;
 
-/// The label that limits the severity of a monitor's incidents.
+/// The label that caps the severity of a monitor's incidents.
 pub const SEVERITY_LABEL: &str = "severity";
 
-/// A monitor that is down is critical, also if only regions without data keep it from its quorum.
-/// Everything else is a warning. The label [`SEVERITY_LABEL`] can lower the severity, but never
-/// raise it. Other words in it are ignored.
+/// Returns the severity of an incident.
+///
+/// An outage is critical, even if it only misses the quorum because some regions have no data.
+/// Everything else is a warning. The [`SEVERITY_LABEL`] label can lower the severity but never
+/// raise it, and unrecognised values are ignored.
 pub fn severity(verdict: Verdict, scope: Scope, labels: &BTreeMap<String, String>) -> Severity {
     let seen = match (verdict, scope) {
         (Verdict::Down, Scope::Regional | Scope::Global) | (Verdict::Unknown, Scope::Local) => {
@@ -21,7 +23,7 @@ pub fn severity(verdict: Verdict, scope: Scope, labels: &BTreeMap<String, String
     seen.min(cap.unwrap_or(Severity::Critical))
 }
 
-/// Like [`severity`]. A monitor without data is critical if its token server is the `cause`.
+/// Like [`severity`], but treats missing data as critical if the `cause` is a failing token server.
 pub(crate) fn with_cause(
     (verdict, scope): (Verdict, Scope),
     cause: Option<&str>,

@@ -1,13 +1,14 @@
-//! Decides when regions above `warn.latency` are an incident, although they are no quorum.
+//! Decides when to open an incident for regions that exceed `warn.latency` but don't form a quorum.
 //!
-//! Such an incident never continues a failure or a wider warning. That one gets its own end first,
-//! so that its all-clear is not delayed and names its own cause.
+//! These incidents never continue a failure or a wider warning. The earlier incident resolves
+//! first, so that its recovery notification is sent promptly and states the right cause.
 
 use super::{Finding, Open};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::time::Timestamp;
 
-/// Whether a `local` incident opens, or the open one goes on, because of slow regions.
+/// Returns `true` if slow regions should open a `local` incident, or keep the current incident
+/// open.
 pub(super) fn is_incident(open: Option<&Open>, evaluation: &Evaluation) -> bool {
     let Some(open) = open else { return evaluation.is_locally_slow() };
     let mut degraded = evaluation.of(RegionState::Degraded);
@@ -16,7 +17,7 @@ pub(super) fn is_incident(open: Option<&Open>, evaluation: &Evaluation) -> bool 
         && (evaluation.slow_at.is_some() || degraded.any(|region| was_slow(open, region)))
 }
 
-/// When the first region became slow.
+/// Returns when the first region became slow.
 pub(super) fn since(evaluation: &Evaluation) -> Option<Timestamp> {
     evaluation.of(RegionState::Degraded).filter_map(|region| region.since).min()
 }

@@ -1,4 +1,4 @@
-//! An incident as it is stored.
+//! The stored representation of an incident.
 
 use super::{Announcement, Details, Finding, IncidentState, LatencySubject, Track};
 use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Scope, Verdict};
@@ -12,7 +12,7 @@ use crate::time::Timestamp;
 use hyperverge_protocol::outcome::Reason;
 use std::collections::BTreeMap;
 
-/// An incident as it is stored.
+/// An incident, as stored in the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Incident {
     pub id: IncidentId,
@@ -24,49 +24,53 @@ pub struct Incident {
     pub verdict: Verdict,
     pub scope: Scope,
     pub severity: Severity,
-    /// The most frequent reason of the failing regions.
+    /// The most common reason among the failing regions.
     pub cause: Option<String>,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub summary: String,
     pub regions: Vec<NoticeRegion>,
     pub group_id: Option<GroupId>,
-    /// When the quorum was reached. Below the quorum, when the first region failed.
+    /// When the quorum was reached or, for incidents below the quorum, when the first region
+    /// failed.
     pub started_at: Timestamp,
-    /// When the incident opened, perhaps below the quorum.
+    /// When the incident opened, which may be before the quorum was reached.
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
-    /// When the failure ended by the checks, if the incident is resolved and that is known.
+    /// When the checks show that the failure ended, if known. Only set for resolved incidents.
     pub recovered_at: Option<Timestamp>,
     pub acknowledged_at: Option<Timestamp>,
     pub acknowledged_by: Option<UserId>,
-    /// The name that somebody gave who acknowledged it by the link of a notification.
+    /// The name entered by someone who acknowledged the incident through a notification link.
     pub acknowledged_as: Option<String>,
-    /// The number of the newest event.
+    /// Sequence number of the latest timeline event.
     pub last_event: i64,
-    /// `None` before that, and in rows that an older version announced.
+    /// The latest announcement. `None` if the incident is unannounced or was announced by an older
+    /// version.
     pub announcement: Option<Announcement>,
-    /// It was announced as an outage.
+    /// Whether the incident was announced as an outage.
     pub paged: bool,
-    /// It has been an alert as a warning, so an outage gets an incident of its own.
+    /// Whether the incident has already alerted as a warning, so that an outage must open a
+    /// separate incident.
     pub stays_warning: bool,
-    /// Whether its resolution was delayed once, because it flaps.
+    /// Whether the incident's resolution has previously been delayed because of flapping.
     pub flaps: bool,
     pub details: Details,
 }
 
 impl Incident {
-    /// The monitor that it is about.
+    /// Returns the monitor's ID, if the incident's subject is a monitor.
     pub fn monitor_id(&self) -> Option<MonitorId> {
         let monitor = self.subject_kind == SubjectKind::Monitor;
         monitor.then(|| self.subject_id.parse().ok()).flatten()
     }
 
-    /// Whether an older version announced it. Only its deliveries then show who holds it.
+    /// Returns `true` if an older version announced the incident, in which case only its deliveries
+    /// show which channels were alerted.
     pub fn lacks_announcement(&self) -> bool {
         self.announcement.is_none() && (self.paged || self.stays_warning)
     }
 
-    /// Whether it was announced, as an outage or as a warning.
+    /// Returns `true` if the incident was announced, as either an outage or a warning.
     pub fn is_announced(&self) -> bool {
         self.announcement.is_some() || self.lacks_announcement()
     }
@@ -75,12 +79,13 @@ impl Incident {
         Finding::stored(self.verdict, self.scope)
     }
 
-    /// The end of its span. `None` while it is open.
+    /// Returns when the incident ended, or `None` if it is still open.
     pub fn ended_at(&self) -> Option<Timestamp> {
         self.recovered_at.or(self.resolved_at)
     }
 
-    /// Whether visitors of a status page notice it: it is or was an outage, or a partial one.
+    /// Returns `true` if the incident affects status page visitors, because it is or was a full or
+    /// partial outage.
     pub fn is_visible(&self) -> bool {
         let is_partial = [FAILURE_RATE, &Reason::SomeAddresses.as_str()]
             .contains(&self.cause.as_deref().unwrap_or_default());
@@ -89,22 +94,22 @@ impl Incident {
             && (is_partial || failed.iter().all(|it| it.state != RegionState::Degraded))
     }
 
-    /// Shows that a region which saw the failure has recovered.
+    /// Returns proof that a region that failed has recovered, if there is any.
     pub fn proof(&self, evaluation: &Evaluation) -> Option<Proof> {
         Proof::of_regions(&self.failed_regions(), &evaluation.regions)
     }
 
-    /// The regions that failed when it last had its quorum.
+    /// Returns the regions that were failing when the incident last had a quorum.
     fn failed_regions(&self) -> Vec<FailedRegion> {
         self.details.quorum.as_ref().map(|quorum| quorum.regions.clone()).unwrap_or_default()
     }
 
-    /// What was seen, in a few words: `answers 500`.
+    /// Returns a short description of the failure, such as `answers 500`.
     pub fn seen(&self) -> Option<String> {
         seen_by(self.cause.as_deref(), &self.regions)
     }
 
-    /// The verdict in notifications. A failure is never `up` there.
+    /// Returns the verdict to show in notifications, where a failure is never reported as `up`.
     pub fn notice_verdict(&self) -> &'static str {
         match Finding::stored(self.verdict, self.scope) {
             _ if self.subject_kind != SubjectKind::Monitor => self.verdict.as_str(),
@@ -114,7 +119,8 @@ impl Incident {
         }
     }
 
-    /// What routes and suppressions match, with the monitor's `labels`.
+    /// Returns the attributes that routes and suppressions match against, given the monitor's
+    /// `labels`.
     pub fn facts(&self, labels: Option<&BTreeMap<String, String>>) -> Facts {
         Facts {
             subject: self.subject_kind,

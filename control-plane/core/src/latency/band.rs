@@ -1,20 +1,21 @@
-//! The durations that are usual for a series.
+//! The range of normal response times for a series.
 
 use super::{Rule, Sample};
 use prost::Message;
 
-/// The limit is this many times as far from the median as the 90th percentile, or further.
+/// The upper limit exceeds the median by at least this multiple of the gap between the median and
+/// the 90th percentile.
 const SPREAD: f64 = 1.5;
 
-/// Usual durations, µs.
+/// The normal response times of a series, in microseconds.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Band {
     #[prost(int64, tag = "1")]
     pub median: i64,
-    /// A check above this is slow.
+    /// Checks that take longer than this are considered slow.
     #[prost(int64, tag = "2")]
     pub limit: i64,
-    /// The median of each phase.
+    /// The median duration of each phase.
     #[prost(int64, repeated, tag = "3")]
     pub phases: Vec<i64>,
 }

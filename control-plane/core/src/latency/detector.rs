@@ -1,47 +1,51 @@
-//! Follows the successful checks of one series, in order.
+//! Detects slowdowns in a series' successful checks, processed in order.
 
 use super::rule::LONGEST_SLOWDOWN_MS;
 use super::{Band, Ending, FIRST_SAMPLES, Rule, Sample, Slowdown};
 use crate::time::{Micros, TimeDelta, Timestamp};
 use prost::Message;
 
-/// What is known of a series' durations. It is stored in this encoding.
+/// The slowdown detection state for one series, stored as protobuf.
 ///
-/// The checks of a slowdown teach nothing. Otherwise it would end by itself, and hide the next one.
+/// Checks made during a slowdown are excluded from the baseline. Including them would make the
+/// slowdown appear to end, and would hide the next slowdown.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Detector {
     #[prost(message, repeated, tag = "1")]
     window: Vec<Sample>,
     #[prost(message, optional, tag = "2")]
     band: Option<Band>,
-    /// The newest checks of the slowdown, or the slow checks in a row that may begin one.
+    /// The latest checks of the current slowdown, or the consecutive slow checks that may start a
+    /// slowdown.
     #[prost(message, repeated, tag = "3")]
     slow: Vec<Sample>,
     #[prost(int64, optional, tag = "4")]
     slow_since: Option<i64>,
-    /// The good checks in a row that may end the slowdown, and when the first was due.
+    /// Number of consecutive normal checks during a slowdown. The first of them was due at
+    /// `good_since`.
     #[prost(uint32, tag = "5")]
     good_checks: u32,
     #[prost(int64, tag = "6")]
     good_since: i64,
     #[prost(int64, tag = "7")]
     newest_at: i64,
-    /// The slowdown at its worst, which is what remains of it.
+    /// Response times at the worst point of the slowdown, which are reported when it ends.
     #[prost(message, optional, tag = "8")]
     peak: Option<Band>,
-    /// Failed checks in a row that were not slow.
+    /// Number of consecutive checks that failed without being slow.
     #[prost(uint32, tag = "9")]
     quick_failures: u32,
 }
 
 impl Detector {
-    /// `None` until there are [`FIRST_SAMPLES`].
+    /// Returns the range of normal response times, or `None` until there are [`MIN_SAMPLES`]
+    /// samples.
     pub fn band(&self) -> Option<&Band> {
         self.band.as_ref()
     }
 
-    /// After how many checks to read again, even if none is above the band. A young band may be
-    /// too wide, and a slowdown may end.
+    /// Returns the number of checks after which the detector needs updating even if none is slow,
+    /// because an early band may be too wide or a slowdown may end.
     pub(super) fn awaited_checks(&self, rule: &Rule) -> Option<usize> {
         match self.window.len() {
             _ if self.slow_since.is_some() => Some(1),
@@ -50,7 +54,7 @@ impl Detector {
         }
     }
 
-    /// The slowdown that goes on.
+    /// Returns the ongoing slowdown, if any.
     pub fn slowdown(&self, rule: &Rule) -> Option<Slowdown> {
         Some(Slowdown::new(
             Timestamp::from_millis(self.slow_since?),
@@ -59,10 +63,11 @@ impl Detector {
         ))
     }
 
-    /// Takes the next check. Returns the slowdown that it ends.
+    /// Processes the next successful check. If this ends a slowdown, returns that slowdown.
     pub fn observe(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
         let expired = self.expire(Timestamp::from_millis(sample.at), rule);
         (self.newest_at, self.quick_failures) = (sample.at, 0);
+
         let is_slow = self.band().is_some_and(|band| sample.total > band.limit);
         match (self.slow_since.is_some(), is_slow) {
             (true, true) => return self.stay_slow(sample, rule),
@@ -71,7 +76,7 @@ impl Detector {
                 self.slow.push(sample);
                 self.slow_since = (self.slow.len() >= rule.slow_checks).then(|| self.slow[0].at);
             }
-            // Outliers are part of the usual.
+            // Isolated outliers are normal, so add them to the baseline too.
             (false, false) => {
                 for sample in std::mem::take(&mut self.slow).into_iter().chain([sample]) {
                     self.learn(sample, rule);
@@ -81,7 +86,7 @@ impl Detector {
         expired
     }
 
-    /// Takes a failed check. A slowdown goes on through timeouts, but not through quick failures.
+    /// Processes a failed check. Timeouts continue a slowdown, but repeated fast failures end it.
     pub fn observe_failure(&mut self, duration_us: Micros, rule: &Rule) -> Option<Slowdown> {
         let is_quick = duration_us.as_micros() <= self.band()?.limit;
         self.quick_failures = if is_quick { self.quick_failures.saturating_add(1) } else { 0 };
@@ -95,7 +100,7 @@ impl Detector {
             .flatten()
     }
 
-    /// Ends the slowdown with its newest check.
+    /// Ends the slowdown at the time of its latest check.
     pub fn interrupt(&mut self, rule: &Rule) -> Option<Slowdown> {
         self.end(self.newest_at, Ending::Interrupted, rule)
     }
@@ -122,25 +127,29 @@ impl Detector {
         (self.good_checks, self.peak) = (0, Some(self.worst(rule)));
         self.slow.push(sample);
         self.slow.drain(..self.slow.len().saturating_sub(FIRST_SAMPLES));
+
         if let Some(first) = self.first_of_another_phase(rule) {
             let next = self.slow.split_off(first);
             let replaced = self.end(next[0].at, Ending::Replaced, rule);
             (self.slow_since, self.slow) = (Some(next[0].at), next);
             return replaced;
         }
+
         let is_usual = self.slow.len() == FIRST_SAMPLES
             && lasted >= rule.adoption_ms
             && (lasted >= LONGEST_SLOWDOWN_MS || self.slowdown(rule)?.factor < 2.0);
         if !is_usual {
             return None;
         }
+
         self.window.clone_from(&self.slow);
         let adopted = self.end(at, Ending::Adopted, rule);
         self.band = Some(Band::of(&self.window, rule));
         adopted
     }
 
-    /// The first of the newest checks in which the slowdown's phase explains next to nothing.
+    /// If the slowdown's phase no longer accounts for the latest slow checks, returns the index of
+    /// the first such check.
     fn first_of_another_phase(&self, rule: &Rule) -> Option<usize> {
         let first = self.slow.len().checked_sub(rule.slow_checks)?;
         let (band, phase) = (self.band()?, self.slowdown(rule)?.phase? as usize);

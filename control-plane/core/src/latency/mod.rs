@@ -1,7 +1,8 @@
-//! Learns how long the checks of a series usually take, and finds the times when they took longer.
+//! Learns each series' baseline response time and detects slowdowns.
 //!
-//! A [`Detector`] keeps recent durations, from which a [`Rule`] makes a [`Band`]. Several checks in
-//! a row above the band begin a [`Slowdown`]. None of this changes a verdict.
+//! A [`Detector`] keeps a window of recent response times, and derives a [`Band`] of normal values
+//! according to a [`DetectorConfig`]. Several consecutive checks above the band start a
+//! [`Slowdown`]. Slowdowns never affect the verdict.
 
 mod band;
 mod baseline;

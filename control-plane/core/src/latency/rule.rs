@@ -1,37 +1,42 @@
-//! The settings of the detector. The campaign `latency` scores them on real series.
+//! Slowdown detector settings. The `latency` test campaign scores them against real data.
 
 use crate::time::{Micros, TimeDelta};
 use hyperverge_protocol::monitor::Kind;
 
-/// How many checks a first band needs.
+/// Number of checks required to compute the initial band.
 pub const FIRST_SAMPLES: usize = 20;
 
 const MINUTE_MS: TimeDelta = TimeDelta::from_mins(1);
 const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
-/// After this time, any slowdown is the usual duration.
+/// Any slowdown that lasts this long becomes the new baseline.
 pub(super) const LONGEST_SLOWDOWN_MS: TimeDelta = TimeDelta::from_hours(24);
 
-/// How unusual a duration must be, and for how long.
+/// Determines how slow checks must be, and for how long, to count as a slowdown.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Rule {
     pub interval_ms: TimeDelta,
-    /// How many samples the band is made of.
+    /// Number of samples used to compute the band.
     pub window: usize,
-    /// A full window takes one sample in this time, so that it does not follow a slow rise.
+    /// Minimum time between samples once the window is full, so that the baseline doesn't track a
+    /// gradual increase.
     pub spacing_ms: TimeDelta,
-    /// The limit is at least this multiple of the median, and at least the margin above it.
+    /// The band's upper limit is at least this multiple of the median, and at least `margin_us`
+    /// above the median.
     pub ratio: f64,
     pub margin_us: Micros,
-    /// How many checks in a row begin a slowdown, and how many end it.
+    /// Number of consecutive slow checks that start a slowdown.
     pub slow_checks: usize,
+    /// Number of consecutive normal checks that end a slowdown.
     pub good_checks: u32,
-    /// After this time, a slowdown to less than twice the duration is the usual duration.
+    /// Time after which a slowdown of less than 2x becomes the new baseline.
     pub adoption_ms: TimeDelta,
 }
 
 impl Rule {
-    /// The rule for a monitor. Round trips are steady, and move in small steps when a route changes.
-    /// A server's answers vary much more.
+    /// Returns the settings for a monitor.
+    ///
+    /// ICMP uses tighter thresholds, because round-trip times are stable and shift in small steps
+    /// when a route changes. Server response times vary much more.
     pub fn of(kind: Kind, interval_ms: TimeDelta) -> Self {
         if kind == Kind::Icmp {
             return Self {
@@ -45,7 +50,8 @@ impl Rule {
                 adoption_ms: 90 * MINUTE_MS,
             };
         }
-        // Frequent checks have more chances for a run of outliers.
+
+        // Require more evidence at short intervals, where a run of outliers is more likely.
         let (slow_checks, margin_us) = match interval_ms / MINUTE_MS {
             ..5 => (5, Micros::from_millis(50)),
             5..30 => (3, Micros::from_millis(25)),
@@ -63,7 +69,8 @@ impl Rule {
         }
     }
 
-    /// How long a slowdown outlives the last successful check. A restart is shorter.
+    /// Returns how long a slowdown stays open without a successful check. This is long enough to
+    /// survive a restart.
     pub(super) fn gap_ms(&self) -> TimeDelta {
         HOUR_MS + 3 * self.interval_ms
     }

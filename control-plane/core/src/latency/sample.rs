@@ -1,4 +1,4 @@
-//! The duration of a successful check.
+//! Response time samples taken from check results.
 
 use crate::results::NewResult;
 use crate::time::{Micros, Timestamp, TimestampMicros};
@@ -6,7 +6,7 @@ use crate::words::words;
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
 
-/// A part of a check, in the order of `Phases`.
+/// A phase of a check. The variants are in the same order as the fields of `Phases`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum Phase {
     Resolve,
@@ -25,21 +25,21 @@ words!(
     Transfer = "transfer"
 );
 
-/// A successful check. Durations are µs.
+/// The response time of a successful check, in microseconds.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Sample {
-    /// When it was due, ms.
+    /// When the check was due, in milliseconds since the Unix epoch.
     #[prost(int64, tag = "1")]
     pub at: i64,
     #[prost(int64, tag = "2")]
     pub total: i64,
-    /// By [`Phase`]. 0 for a phase that did not happen.
+    /// Durations indexed by [`Phase`], with 0 for phases that didn't occur.
     #[prost(int64, repeated, tag = "3")]
     pub phases: Vec<i64>,
 }
 
 impl Sample {
-    /// `None` for a failure, and for a confirmation check.
+    /// Extracts a sample from a result. Returns `None` for failures and confirmation checks.
     pub fn of(row: &NewResult) -> Option<Self> {
         let is_success = [Outcome::Ok as i64, Outcome::Degraded as i64].contains(&row.outcome);
         (is_success && row.burst_index == 0).then(|| Self {
@@ -50,17 +50,18 @@ impl Sample {
     }
 }
 
-/// A scheduled check that says something about the target.
+/// The timing of a scheduled check with a conclusive result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// ms.
+    /// When the check was due.
     pub due_at: Timestamp,
-    /// `None` if it failed.
+    /// The response time, or `None` if the check failed.
     pub duration_us: Option<Micros>,
 }
 
 impl Timing {
-    /// `outcome` is a wire `Outcome`. Returns `None` for what the agent could not or may not do.
+    /// Creates a timing from the wire value of an `Outcome`. Returns `None` if the agent was unable
+    /// or not permitted to run the check.
     pub fn new(due_us: TimestampMicros, outcome: i64, duration_us: Micros) -> Option<Self> {
         let duration_us = match Outcome::try_from(i32::try_from(outcome).ok()?).ok()? {
             Outcome::Ok | Outcome::Degraded => Some(duration_us),
@@ -71,8 +72,10 @@ impl Timing {
     }
 }
 
-/// The duration of a check in charts and bands: the sum of its phases, if it has any. That leaves out
-/// the time of a busy agent, and the pauses between pings.
+/// Returns the response time used in charts and baselines.
+///
+/// This is the sum of the check's phases where available, which excludes delays on a busy agent and
+/// the pauses between pings.
 pub fn duration_us(row: &NewResult) -> Micros {
     let phases = row.phases_us().into_iter().flatten().reduce(Micros::saturating_add);
     phases.unwrap_or(row.ended_us - row.started_us)

@@ -1,4 +1,4 @@
-//! A time in which the checks of a series took longer than usual.
+//! Periods during which a series' response times exceeded its baseline.
 
 use super::{Band, Phase};
 use crate::time::{Micros, Timestamp};
@@ -10,11 +10,11 @@ use strum::VariantArray;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ending {
     Recovered,
-    /// No check succeeds any more, or the monitor has another target.
+    /// Checks stopped succeeding, or the monitor's target changed.
     Interrupted,
-    /// It lasted so long that it is the usual duration.
+    /// The slowdown lasted long enough to become the new baseline.
     Adopted,
-    /// Another phase is slow instead, which is the next slowdown.
+    /// A different phase became slow instead, starting a new slowdown.
     Replaced,
 }
 words!(
@@ -26,17 +26,17 @@ words!(
     Replaced = "replaced"
 );
 
-/// A slowdown. Times are ms, and durations µs.
+/// A period of unusually high response times. Durations are in microseconds.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Slowdown {
     pub started_at: Timestamp,
     pub end: Option<(Timestamp, Ending)>,
-    /// The phase that explains at least half of it.
+    /// The phase that accounts for at least half of the increase, if any.
     pub phase: Option<Phase>,
-    /// Of that phase, or else of the whole check.
+    /// The normal duration of `phase`, or of the whole check if `phase` is `None`.
     pub usual: Micros,
     pub observed: Micros,
-    /// How many times as long as usual the whole check takes.
+    /// Ratio of the whole check's response time to its baseline.
     pub factor: f64,
 }
 
@@ -59,7 +59,7 @@ impl Slowdown {
         }
     }
 
-    /// `TLS takes 2.6 s instead of 80 ms`.
+    /// Returns a summary such as `TLS takes 2.6 s instead of 80 ms`.
     pub fn summary(&self) -> String {
         let subject = match self.phase {
             Some(Phase::Resolve) => "DNS lookup",

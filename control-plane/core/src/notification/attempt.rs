@@ -1,9 +1,9 @@
-//! Decides what follows an attempt to deliver: done, a retry, or a dead letter.
+//! Decides whether a delivery is complete, retried or dead-lettered after each attempt.
 //!
-//! Retries follow [`backoff::delivery_delay`]: often for ten minutes, because notifications are
-//! urgent, then for some three days as in Standard Webhooks. A permanent refusal of a mail server
-//! is retried for only ten minutes. It may be temporary, because a relay that is being set up
-//! refuses everybody.
+//! Retries follow [`backoff::delivery_delay`]: frequent for the first ten minutes, because
+//! notifications are urgent, and then spread over about three days, as in Standard Webhooks.
+//! Permanent SMTP errors are retried too, but only for ten minutes, because a relay that is still
+//! being set up rejects everything.
 
 use super::limits::PERMANENT_ATTEMPTS;
 use crate::time::{TimeDelta, Timestamp};
@@ -11,25 +11,25 @@ use hyperverge_protocol::backoff;
 use rand::Rng;
 use std::time::Duration;
 
-/// How an attempt ended.
+/// The result of one delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AttemptResult {
-    /// The receiver accepted it.
+    /// The receiver accepted the message.
     Accepted,
-    /// The receiver certainly did not accept it, but may do so later.
+    /// The receiver definitely didn't accept the message, but a retry may succeed.
     Failed { why: String, retry_after: Option<Duration> },
-    /// The receiver refuses it permanently (SMTP 5xx).
+    /// The receiver rejected the message with a permanent error, such as SMTP 5xx.
     Rejected { why: String },
-    /// The provider asks not to send it again, or has found that it reaches nobody.
+    /// The provider asked us not to retry, or reported that the message can't reach anyone.
     Undeliverable { why: String },
-    /// The receiver does not exist any more (HTTP 410), so nothing else may be sent there.
+    /// The receiver no longer exists (HTTP 410), so no further messages may be sent to it.
     Gone { why: String },
-    /// It was sent, but nobody confirmed that it arrived.
+    /// The message was sent, but its receipt wasn't confirmed.
     Unknown { why: String },
 }
 
 impl AttemptResult {
-    /// Why it was not accepted.
+    /// Returns the error message, or `None` if the attempt succeeded.
     pub fn error(&self) -> Option<&str> {
         match self {
             Self::Accepted => None,
@@ -46,28 +46,29 @@ impl AttemptResult {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
     Delivered,
-    /// It is retried at this time, ms.
+    /// Retry the delivery at the given time.
     RetryAt(Timestamp),
-    /// All attempts failed. It is a dead letter until somebody resends or discards it.
+    /// All attempts have failed. The delivery remains a dead letter until a user resends or
+    /// discards it.
     Dead,
 }
 
-/// Everything that follows from an attempt.
+/// The updates to apply after a delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AfterAttempt {
     pub next: Next,
-    /// Whether this or an earlier attempt may have arrived without an answer. Until it is accepted,
-    /// such a delivery is never merged into a later one.
+    /// Whether this or an earlier attempt may have been received without confirmation. If so, the
+    /// delivery is never merged into a later one until it has been accepted.
     pub outcome_unknown: bool,
-    /// For people; `None` when it was accepted.
+    /// The error shown to users, or `None` if the message was accepted.
     pub error: Option<String>,
-    /// The channel is switched off, with `error` as the reason.
+    /// Whether to disable the channel, with `error` as the reason.
     pub disable_channel: bool,
-    /// The receiver asks for a pause: nothing else is sent to the channel for this long.
+    /// How long to pause all deliveries to the channel, if the receiver asked us to back off.
     pub quiet: Option<Duration>,
 }
 
-/// Decides after attempt number `attempts` (1 is the first), which ended at `now`, ms.
+/// Decides what to do after attempt number `attempts` (starting at 1) finished at `now`.
 pub fn after_attempt(
     attempts: u32,
     was_unknown: bool,
@@ -87,6 +88,7 @@ pub fn after_attempt(
         disable_channel: false,
         quiet: None,
     };
+
     match result {
         AttemptResult::Accepted => AfterAttempt {
             next: Next::Delivered,

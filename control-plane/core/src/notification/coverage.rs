@@ -1,7 +1,7 @@
-//! Decides when silences and maintenance windows covered a monitor.
+//! Determines when a monitor was covered by silences and maintenance windows.
 //!
-//! At each moment, the matchers of that moment meet the name and the labels of that moment. So no
-//! later rename or label changes the past.
+//! Each point in time uses the matchers, monitor name and labels that applied then, so later
+//! renames and label changes don't alter history.
 
 use super::labels::Labels;
 use super::name_changes::NameChanges;
@@ -10,16 +10,16 @@ use crate::time::Timestamp;
 use crate::uptime::{joined, overlap};
 use std::ops::Range;
 
-/// The name and the labels of a monitor, from a time on.
+/// The name and labels that a monitor had from a given time onwards.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
-    /// ms.
+    /// When this name and these labels took effect.
     pub since: Timestamp,
     pub name: String,
     pub labels: Labels,
 }
 
-/// The times in which a silence or maintenance window was active with the same matchers.
+/// The periods during which a silence or maintenance window was active with one set of matchers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Coverage {
     matchers: Matchers,
@@ -27,7 +27,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Divides the `times` of one suppression within `range` at each change of its names.
+    /// Splits a suppression's active `times` within `range` wherever its monitor names changed.
     pub fn of(
         present: &Matchers,
         changes: &NameChanges,
@@ -41,8 +41,8 @@ impl Coverage {
     }
 }
 
-/// The times in which a monitor was covered, in order and without overlap. `identities` are in
-/// order.
+/// Returns the sorted, non-overlapping periods during which a monitor was covered. `identities`
+/// must be in chronological order.
 pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<Timestamp>> {
     let mut times = Vec::new();
     for (period, identity) in periods(identities) {
@@ -55,7 +55,8 @@ pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<Time
     joined(times)
 }
 
-/// Each identity with its time. The first one also stands for the time before it.
+/// Pairs each identity with the period in which it applied. The first identity also covers all
+/// earlier times.
 pub fn periods(identities: &[Identity]) -> impl Iterator<Item = (Range<Timestamp>, &Identity)> {
     identities.iter().enumerate().map(|(place, identity)| {
         let since = if place == 0 { Timestamp::MIN } else { identity.since };

@@ -1,4 +1,5 @@
-//! The settings for incidents that nobody acknowledges. `paging/alerts/` applies them.
+//! Escalation and reminder settings for unacknowledged incidents. They are applied in
+//! `paging/alerts/`.
 
 use super::limits::{ESCALATION_STEPS, FOLLOW_UP_LONGEST, REMINDER_SHORTEST};
 use super::route::check_channels;
@@ -8,26 +9,27 @@ use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
-/// Notifies more channels if nobody has acknowledged an incident.
+/// Notifies additional channels if an incident has not been acknowledged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct EscalationStep {
-    /// The time since the first notification, not since the step before. At most 7d.
+    /// How long to wait before this step, measured from the first notification rather than the
+    /// previous step. At most `7d`.
     pub after: Span,
-    /// Names of channels.
+    /// Names of the channels to notify.
     #[serde(deserialize_with = "slugs")]
     pub channels: Vec<String>,
 }
 
 impl EscalationStep {
-    /// `after` in ms.
+    /// Returns the delay between the first notification and this step.
     pub fn after_ms(&self) -> TimeDelta {
         TimeDelta::from_std(self.after.0)
     }
 }
 
-/// Every rule that the steps of a route break.
+/// Validates a route's escalation steps and returns all errors.
 pub(super) fn check(steps: &[EscalationStep]) -> Vec<FieldProblem> {
     if steps.len() > ESCALATION_STEPS {
         return vec![FieldProblem::new(
@@ -35,6 +37,7 @@ pub(super) fn check(steps: &[EscalationStep]) -> Vec<FieldProblem> {
             format!("must be at most {ESCALATION_STEPS} steps"),
         )];
     }
+
     let mut problems = Vec::new();
     for (index, step) in steps.iter().enumerate() {
         let rule = if step.after.0.is_zero() || step.after > FOLLOW_UP_LONGEST {
@@ -52,7 +55,7 @@ pub(super) fn check(steps: &[EscalationStep]) -> Vec<FieldProblem> {
     problems
 }
 
-/// The rule that a channel's `remind_every` breaks.
+/// Validates a channel's `remind_every` interval.
 pub fn check_reminder(every: Span) -> Option<FieldProblem> {
     let fits = (REMINDER_SHORTEST..=FOLLOW_UP_LONGEST).contains(&every);
     (!fits).then(|| FieldProblem::new("remind_every", "must be 1m to 7d, or null for no reminders"))

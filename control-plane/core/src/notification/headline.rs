@@ -1,7 +1,7 @@
-//! The subject of a message: `[DOWN] shop-api: answers 500, 2 of 2 regions`.
+//! Builds a message's headline, such as `[DOWN] shop-api: answers 500, 2 of 2 regions`.
 //!
-//! It says enough to decide whether to get up, because an SMS has nothing else. Its counts and names
-//! are those of its own moment.
+//! An SMS contains nothing else, so the headline must say enough for the recipient to decide
+//! whether to act. Its counts and names reflect the time of the notification.
 
 use super::message::clean;
 use super::reasons::seen_by;
@@ -10,36 +10,41 @@ use crate::correlation::SILENT;
 use crate::heartbeat::JOB;
 use crate::time_text::elapsed;
 
-/// How many members of a group a headline names.
+/// Maximum number of group members listed in a headline.
 const NAMED: usize = 3;
 
-/// `opening`: the notification of the incident's beginning that the recipient got.
+/// Builds the headline for `notice`. `opening` is the notification that first told this recipient
+/// about the incident.
 pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     let topic = match &notice.group {
         Some(group) => group_topic(group),
         None => topic(described(notice, opening)),
     };
     let still = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
-    // Every end has the same tag, because receivers of mails close their alerts by it.
+    // All resolutions use the same tag, because email integrations rely on it to close alerts. Put
+    // the reason after the tag instead.
     let end = notice.ending().filter(|end| !end.is_recovery());
     let end = end.map(|end| format!("{}: ", clean(&end.words()))).unwrap_or_default();
     format!("[{still}{}] {end}{topic}", tag(notice))
 }
 
-/// The notification that says what failed. At the end, regions only say that they are healthy.
+/// Returns the notice that describes the failure. For a resolution this is the opening notice,
+/// because the regions are healthy by then.
 pub(super) fn described<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> &'a Notice {
     let is_same = |opening: &&Notice| opening.subject.id == notice.subject.id;
     let is_single_end = notice.kind == NoticeKind::Resolved && notice.group.is_none();
-    opening.filter(is_same).filter(|_| is_single_end).unwrap_or(notice)
+    if is_single_end { opening.filter(is_same).unwrap_or(notice) } else { notice }
 }
 
-/// The title, and the first members that fail: `35 monitors on the host edge: cart, login, shop and 32 more`.
-/// It names only members whose end the channel will get.
+/// Returns the group's title and its first few failing members, such as
+/// `35 monitors on the host edge: cart, login, shop and 32 more`.
+///
+/// Only lists members whose resolution will be sent to this channel.
 fn group_topic(group: &NoticeGroup) -> String {
     let failing = group.details.iter().filter(|it| it.resolved_at_ms.is_none() && !it.is_context);
     let mut names: Vec<&String> = failing.map(|member| &member.name).collect();
     let (title, count) = (clean(&group.title), group.failing_count.unwrap_or(0));
-    // The title of a parent's group has the name that matters.
+    // A dependency group needs no member list, because its title already names the failing parent.
     if names.is_empty()
         || count == 0
         || group
@@ -49,6 +54,7 @@ fn group_topic(group: &NoticeGroup) -> String {
     {
         return title;
     }
+
     names.sort_by_key(|name| !group.news.contains(name));
     let names: Vec<String> = names.into_iter().take(NAMED).map(|name| clean(name)).collect();
     match count.saturating_sub(names.len()) {
@@ -72,11 +78,13 @@ fn tag(notice: &Notice) -> String {
 fn topic(notice: &Notice) -> String {
     let name = clean(notice.title.as_ref().unwrap_or(&notice.subject.name));
     if notice.subject.kind != "monitor" {
-        // A tag such as OFFLINE says what is wrong. WARNING does not.
+        // Append the cause for the generic WARNING tag. Tags such as OFFLINE already say what is
+        // wrong.
         let is_vague = notice.kind != NoticeKind::Resolved && tag(notice) == "WARNING";
-        let why = why(notice).filter(|_| is_vague).map(|why| format!(": {why}"));
-        return subject(notice) + &why.unwrap_or_default();
+        let cause = why(notice).filter(|_| is_vague).map(|cause| format!(": {cause}"));
+        return subject(notice) + &cause.unwrap_or_default();
     }
+
     let parts: Vec<String> = [why(notice), extent(notice)].into_iter().flatten().collect();
     match parts.is_empty() {
         true => clean(&notice.summary),
@@ -84,7 +92,7 @@ fn topic(notice: &Notice) -> String {
     }
 }
 
-/// `region eu-west`.
+/// Describes the incident's subject, for example `region eu-west`.
 pub(super) fn subject(notice: &Notice) -> String {
     let name = clean(notice.title.as_ref().unwrap_or(&notice.subject.name));
     match notice.subject.kind.as_str() {
@@ -93,12 +101,13 @@ pub(super) fn subject(notice: &Notice) -> String {
     }
 }
 
-/// What was seen, in a few words: `answers 500`.
+/// Returns a short description of the failure, such as `answers 500`.
 pub(super) fn why(notice: &Notice) -> Option<String> {
     seen_by(notice.cause.as_deref(), &notice.regions).map(|seen| clean(&seen))
 }
 
-/// `2 of 3 regions`, if the notification is about regions.
+/// Describes how many regions are failing, for example `2 of 3 regions`. Returns `None` if regions
+/// don't apply.
 pub(super) fn extent(notice: &Notice) -> Option<String> {
     let fails = |state: &str| match notice.verdict.as_str() {
         "unknown" => state == "unknown",
@@ -110,11 +119,12 @@ pub(super) fn extent(notice: &Notice) -> Option<String> {
     if notice.regions.iter().any(|region| region.region == JOB) {
         return None;
     }
+
     let noun = if all == 1 { "region" } else { "regions" };
     (notice.subject.kind == "monitor" && failing > 0).then(|| format!("{failing} of {all} {noun}"))
 }
 
-/// How long the target was down, if that is known.
+/// Formats how long the target was down, if known.
 pub(super) fn lasted(notice: &Notice) -> Option<String> {
     let (since, until) = super::message::span(notice);
     Some(elapsed(until?.saturating_since(since)))

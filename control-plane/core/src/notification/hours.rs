@@ -1,4 +1,4 @@
-//! The hours of the week in which a route applies.
+//! Weekly schedules that restrict when a route applies.
 
 use super::limits::ROUTE_HOURS;
 use super::repeat::{Day, ZONE_RULE, zone};
@@ -10,21 +10,21 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
 const DAY_MINUTES: i64 = 24 * 60;
-/// How many spans that follow each other are joined to find their beginning.
+/// Maximum number of adjacent spans to merge when looking for the start of an active period.
 const JOINED: usize = 32;
 
-/// A span of local time that repeats each week.
+/// A weekly recurring period, in local time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = RouteHours))]
 pub struct Hours {
-    /// The days on which it begins. Empty: every day.
+    /// The days on which the period starts. An empty list means every day.
     #[serde(default)]
     pub on: Vec<Day>,
     #[serde(default = "midnight")]
     #[cfg_attr(feature = "openapi", schema(example = "09:00"))]
     pub from: String,
-    /// A time that is not after `from` lies in the next day.
+    /// The end time. If this is not later than `from`, the period ends on the following day.
     #[serde(default = "midnight")]
     #[cfg_attr(feature = "openapi", schema(example = "17:00"))]
     pub until: String,
@@ -36,7 +36,7 @@ fn midnight() -> String {
     "00:00".to_owned()
 }
 
-/// Every rule that the hours of a route break.
+/// Validates a route's hours and returns all errors.
 pub(super) fn check(all: &[Hours]) -> Vec<FieldProblem> {
     if all.len() > ROUTE_HOURS {
         return vec![FieldProblem::new("hours", format!("must be at most {ROUTE_HOURS} spans"))];
@@ -54,7 +54,8 @@ pub(super) fn check(all: &[Hours]) -> Vec<FieldProblem> {
     problems
 }
 
-/// Since when the hours have lasted without a break. `None`: `now` is outside them.
+/// Returns when the current uninterrupted active period started, or `None` if `now` is outside the
+/// schedule.
 pub(super) fn since(all: &[Hours], now: Timestamp) -> Option<Timestamp> {
     let start_of = |at: Timestamp| all.iter().filter_map(|hours| hours.start_of(at)).min();
     std::iter::successors(start_of(now), |start| start_of(*start - TimeDelta::MILLISECOND))
@@ -62,7 +63,7 @@ pub(super) fn since(all: &[Hours], now: Timestamp) -> Option<Timestamp> {
         .last()
 }
 
-/// The next time after `now` at which the hours may begin or end.
+/// Returns the next time after `now` at which the schedule may become active or inactive.
 pub(super) fn next_change(all: &[Hours], now: Timestamp) -> Option<Timestamp> {
     all.iter().filter_map(|hours| hours.next_bound(now)).min()
 }
@@ -77,7 +78,7 @@ impl Hours {
         bounds.filter_map(|minutes| time_of(&zone, today, minutes)).filter(|it| *it > at).min()
     }
 
-    /// When the span began that contains `at`.
+    /// Returns the start of the occurrence that contains `at`, if any.
     fn start_of(&self, at: Timestamp) -> Option<Timestamp> {
         let (zone, from, until) =
             (zone(&self.time_zone)?, minutes(&self.from)?, minutes(&self.until)?);
@@ -97,7 +98,7 @@ fn time_of(zone: &TimeZone, day: Date, minutes: i64) -> Option<Timestamp> {
     Some(Timestamp::from_millis(zone.to_timestamp(local).ok()?.as_millisecond()))
 }
 
-/// Reads `9:00`, `09:00` or `09:00:00` as minutes since midnight.
+/// Parses `9:00`, `09:00` or `09:00:00` as minutes since midnight.
 fn minutes(time: &str) -> Option<i64> {
     let parts: Option<Vec<u8>> = time.trim().split(':').map(|part| part.parse().ok()).collect();
     let (&[hour, minute] | &[hour, minute, 0]) = parts?.as_slice() else { return None };

@@ -1,20 +1,20 @@
-//! Compares labels.
+//! Label selectors.
 //!
-//! Routes, silences and maintenance windows all select monitors by label, with the same rules.
-//! Every wanted label must exist with exactly that value. [`ANY`] matches any value.
+//! Routes, silences and maintenance windows all select monitors in the same way: every label in the
+//! selector must be present with exactly the given value. [`ANY`] matches any value.
 
 use super::limits::MATCH_LABELS;
 use hyperverge_protocol::limits::NAME_BYTES;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
-/// Labels by name.
+/// A map from label names to values.
 pub type Labels = BTreeMap<String, String>;
 
-/// Matches any value, or any monitor.
+/// The wildcard that matches any label value or any monitor.
 pub const ANY: &str = "*";
 
-/// Why a wanted label does not match.
+/// The reason why a label in a selector didn't match.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LabelMismatch {
     #[error("it has no label {name}")]
@@ -23,28 +23,29 @@ pub enum LabelMismatch {
     Other { name: String, is: String, wanted: String },
 }
 
-/// The labels of `wanted` that do not match `present`.
+/// Returns a mismatch for each label in `selector` that `labels` doesn't satisfy.
 pub(super) fn mismatches<'a>(
     wanted: &'a Labels,
     present: &'a Labels,
 ) -> impl Iterator<Item = LabelMismatch> + 'a {
-    wanted.iter().filter_map(|(name, wanted)| match present.get(name) {
+    wanted.iter().filter_map(|(name, expected)| match present.get(name) {
         None => Some(LabelMismatch::Absent { name: name.clone() }),
-        Some(is) if wanted == ANY || wanted == is => None,
-        Some(is) => Some(LabelMismatch::Other {
+        Some(actual) if expected == ANY || expected == actual => None,
+        Some(actual) => Some(LabelMismatch::Other {
             name: name.clone(),
-            is: is.clone(),
-            wanted: wanted.clone(),
+            is: actual.clone(),
+            wanted: expected.clone(),
         }),
     })
 }
 
-/// Checks `wanted`, the value of `field`, by the rules for a monitor's labels.
+/// Validates the label selector in `field`, using the same rules as for a monitor's labels.
 pub fn check(wanted: &Labels, field: &str) -> Vec<FieldProblem> {
     if wanted.len() > MATCH_LABELS {
         let rule = format!("must be at most {MATCH_LABELS} labels");
         return vec![FieldProblem::new(field, rule)];
     }
+
     let fits =
         |text: &str| (1..=NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control);
     wanted
@@ -57,7 +58,7 @@ pub fn check(wanted: &Labels, field: &str) -> Vec<FieldProblem> {
         .collect()
 }
 
-/// Whether `labels` have all that are `wanted`.
+/// Returns `true` if `labels` satisfies every label in `selector`.
 pub fn has_labels(labels: &Labels, wanted: &Labels) -> bool {
     mismatches(wanted, labels).next().is_none()
 }

@@ -1,15 +1,15 @@
-//! Decides in which order one recipient gets the notifications of one incident.
+//! Orders the notifications that one recipient receives about one incident.
 //!
-//! A *lane* has the deliveries of one incident to one recipient of one channel:
+//! A *lane* is the queue of deliveries for one incident, channel and recipient:
 //!
-//! - The earliest that waits is sent first, so that nobody is notified of an end before the
-//!   beginning.
-//! - If the incident is over and no earlier delivery can have arrived, the notification of the end
-//!   reports everything. The earlier ones are *superseded*, which counts as delivered.
-//! - A delivery that may have arrived is never superseded. The recipient may have it, and would
-//!   miss its end.
-//! - A dead letter does not delay later deliveries. Resent ones keep their order among themselves,
-//!   and open no alert that is over.
+//! - The oldest pending delivery is sent first, so that a resolution never arrives before its
+//!   opening.
+//! - If the incident has resolved and no earlier delivery can have arrived, the resolution reports
+//!   the whole incident. The earlier deliveries are *superseded*, which counts as delivered.
+//! - A delivery that may have arrived is never superseded, because the recipient could then miss
+//!   its resolution.
+//! - Dead letters don't block later deliveries. Resent dead letters keep their relative order, and
+//!   never reopen a resolved alert.
 
 use super::NoticeKind;
 use crate::ids::DeliveryId;
@@ -20,15 +20,15 @@ use crate::time::Timestamp;
 pub enum DeliveryState {
     Pending,
     Delivered,
-    /// All attempts failed. It can be resent.
+    /// All attempts failed. The delivery is a dead letter, which can be resent.
     Dead,
-    /// Somebody decided that it is not needed.
+    /// A user discarded the delivery.
     Discarded,
-    /// A later notification includes it.
+    /// The delivery was merged into a later notification.
     Superseded,
 }
 
-/// A word that is no state of a delivery.
+/// The error returned when parsing an unrecognised delivery state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a state of a delivery")]
 pub struct UnknownDeliveryState(pub String);
@@ -57,7 +57,7 @@ impl std::fmt::Display for DeliveryState {
     }
 }
 
-/// A delivery, with what its order depends on.
+/// The fields of a delivery that determine when it is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaneRow {
     pub id: DeliveryId,
@@ -66,10 +66,10 @@ pub struct LaneRow {
     pub state: DeliveryState,
     pub attempts: u32,
     pub next_at: Timestamp,
-    /// A sender has claimed it.
+    /// Whether a sender has claimed the delivery.
     pub leased: bool,
     pub outcome_unknown: bool,
-    /// It was a dead letter, and somebody resends it.
+    /// Whether this is a dead letter that a user has asked to resend.
     pub replayed: bool,
 }
 
@@ -78,10 +78,11 @@ impl LaneRow {
         self.state == DeliveryState::Pending && !self.replayed
     }
 
-    /// Whether it certainly did not arrive, and will not be retried.
+    /// Returns `true` if the delivery definitely didn't arrive and won't be retried.
     fn never_arrived(&self) -> bool {
         match self.state {
-            // A delivery that became part of a summary has `outcome_unknown` set.
+            // Deliveries that were merged into a digest have `outcome_unknown` set, so they are
+            // excluded.
             DeliveryState::Superseded | DeliveryState::Dead | DeliveryState::Discarded => {
                 !self.outcome_unknown
             }
@@ -90,18 +91,18 @@ impl LaneRow {
     }
 }
 
-/// What to do in a lane now.
+/// The next action for one recipient's queue of deliveries.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LanePlan {
-    /// Deliveries that the sent one includes.
+    /// Deliveries that are replaced by the delivery being sent.
     pub supersede: Vec<DeliveryId>,
     /// The delivery to send.
     pub send: Option<DeliveryId>,
-    /// It reports an end, and the notification of the beginning never arrived.
+    /// Whether the delivery is a resolution that must also report the opening, which never arrived.
     pub opening_included: bool,
 }
 
-/// Decides which delivery of a lane is sent now. Rows may come in any order.
+/// Chooses which delivery in a lane to send now. `rows` may be in any order.
 pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
     let mut waiting: Vec<&LaneRow> = rows.iter().filter(|row| row.waits()).collect();
     waiting.sort_by_key(|row| row.event_number);
@@ -109,6 +110,7 @@ pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
     if waiting.iter().any(|row| row.leased) {
         return LanePlan::default();
     }
+
     let collapses = last.kind == NoticeKind::Resolved
         && last.attempts == 0
         && earlier.iter().all(|row| !row.outcome_unknown);
@@ -120,6 +122,7 @@ pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
     if first.next_at > now {
         return LanePlan::default();
     }
+
     LanePlan {
         opening_included: tells_the_opening(first, rows, &supersede),
         supersede,
@@ -127,10 +130,11 @@ pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
     }
 }
 
-/// Whether the notification of an end is the first that the recipient gets. Decided before its
-/// first attempt, so that every attempt says the same.
+/// Returns `true` if `next` is a resolution and the recipient has received no opening. This is only
+/// decided before the first attempt, so that retries have the same content.
 fn tells_the_opening(first: &LaneRow, rows: &[LaneRow], superseded: &[DeliveryId]) -> bool {
-    // After many reminders, the opening is not among the rows that are read.
+    // Treat reminders as openings, because after many reminders the real opening is no longer among
+    // the loaded rows.
     let mut openings =
         rows.iter().filter(|row| matches!(row.kind, NoticeKind::Opened | NoticeKind::Reminder));
     first.kind == NoticeKind::Resolved
@@ -277,7 +281,7 @@ mod tests {
 
         #[test]
         fn a_lane_always_comes_to_its_end(rows in rows()) {
-            // Every claim is accepted and every lease ends: nothing may wait for ever.
+            // If every delivery succeeds and every lease expires, nothing should stay queued.
             let mut rows = rows;
             for _ in 0..=rows.len() {
                 rows.iter_mut().for_each(|row| row.leased = false);

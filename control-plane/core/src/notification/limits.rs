@@ -1,99 +1,104 @@
-//! The limits of notifications.
+//! Size and time limits for notifications.
 
 use crate::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 
-/// Recipients of one e-mail channel.
+/// Maximum number of recipients per email channel.
 pub const EMAIL_RECIPIENTS: usize = 20;
-/// An e-mail address (RFC 5321: a path of 256 with its angle brackets).
+/// Maximum length of an email address. RFC 5321 limits a path to 256 bytes, including its angle
+/// brackets.
 pub const EMAIL_BYTES: usize = 254;
-/// Bytes of a webhook's body (Standard Webhooks: under 20 KB).
+/// Maximum size of a webhook body. Standard Webhooks recommends staying under 20 KB.
 pub const WEBHOOK_BODY_BYTES: usize = 20_000;
-/// Characters of a header in a Slack message.
+/// Maximum length of a Slack header block.
 pub const SLACK_HEADER_CHARS: usize = 150;
-/// Characters of any other text object in a Slack message.
+/// Maximum length of a Slack text object other than a header.
 pub const SLACK_SECTION_CHARS: usize = 3_000;
-/// Characters of a Slack message without its blocks; Slack advises no more.
+/// Maximum length of a Slack message's fallback text, as recommended by Slack.
 pub const SLACK_TEXT_CHARS: usize = 4_000;
-/// Characters of the title of a Discord embed.
+/// Maximum length of a Discord embed's title.
 pub const DISCORD_TITLE_CHARS: usize = 256;
-/// Characters of its description.
+/// Maximum length of a Discord embed's description.
 pub const DISCORD_TEXT_CHARS: usize = 4_000;
-/// Characters of its footer.
+/// Maximum length of a Discord embed's footer.
 pub const DISCORD_FOOTER_CHARS: usize = 500;
-/// Bytes of a Teams card's lines; beyond 20 KB cards have been lost.
+/// Maximum total size of the lines in a Teams card. Teams has been seen to drop cards over 20 KB.
 pub const TEAMS_CARD_BYTES: usize = 16_000;
-/// Characters of a Telegram message.
+/// Maximum length of a Telegram message.
 pub const TELEGRAM_CHARS: usize = 4_096;
-/// Characters of the title of a push message by ntfy.
+/// Maximum length of an ntfy title.
 pub const NTFY_TITLE_CHARS: usize = 250;
-/// Characters of its text: more than 4,096 bytes become an attachment.
+/// Maximum length of an ntfy message. ntfy turns messages over 4,096 bytes into attachments.
 pub const NTFY_TEXT_CHARS: usize = 1_300;
-/// Characters of the title of a push message by Pushover.
+/// Maximum length of a Pushover title.
 pub const PUSHOVER_TITLE_CHARS: usize = 250;
-/// Characters of its text.
+/// Maximum length of a Pushover message.
 pub const PUSHOVER_TEXT_CHARS: usize = 1_024;
-/// Characters of its link.
+/// Maximum length of a Pushover link.
 pub const PUSHOVER_URL_CHARS: usize = 512;
-/// Characters of a title in Google Chat or Mattermost.
+/// Maximum length of a Google Chat or Mattermost title.
 pub const CHAT_TITLE_CHARS: usize = 250;
-/// Characters of one of their texts. A whole message stays below Google's 32,000 bytes.
+/// Maximum length of one block of text in Google Chat or Mattermost. This keeps the whole message
+/// under Google's 32,000-byte limit.
 pub const CHAT_TEXT_CHARS: usize = 4_000;
-/// Characters of the summary of a PagerDuty alert.
+/// Maximum length of a PagerDuty alert's summary.
 pub const PAGERDUTY_SUMMARY_CHARS: usize = 1_024;
-/// Characters of the message of an alert in Jira Service Management or Opsgenie.
+/// Maximum length of an alert's message in Jira Service Management or Opsgenie.
 pub const OPSGENIE_MESSAGE_CHARS: usize = 130;
-/// Characters of its description, or of a note.
+/// Maximum length of an alert's description or note in Jira Service Management or Opsgenie.
 pub const OPSGENIE_TEXT_CHARS: usize = 15_000;
-/// Characters of an alert's description in Alertmanager.
+/// Maximum length of an Alertmanager alert's description.
 pub const ALERTMANAGER_TEXT_CHARS: usize = 8_000;
-/// Characters of the JSON that a user writes for a channel.
+/// Maximum length of a custom channel's body template.
 pub const CUSTOM_BODY_CHARS: usize = 10_000;
-/// Headers that a user writes for a channel.
+/// Maximum number of headers for a custom channel.
 pub const CUSTOM_HEADERS: usize = 20;
-/// Characters of such a header's value.
+/// Maximum length of a custom channel's header value.
 pub const CUSTOM_HEADER_CHARS: usize = 4_000;
-/// Characters of a template for a title or text.
+/// Maximum length of a title or text template.
 pub const TEMPLATE_CHARS: usize = 4_000;
-/// Characters of a key, token or id in a channel's configuration.
+/// Maximum length of a key, token or ID in a channel's configuration.
 pub const CHANNEL_KEY_CHARS: usize = 500;
-/// Attempts after which a permanent refusal makes a dead letter, about ten minutes.
+/// Number of attempts after which a permanently rejected delivery becomes a dead letter. This takes
+/// about ten minutes.
 pub const PERMANENT_ATTEMPTS: u32 = 12;
-/// A message that is later than this says so, ms.
+/// Messages delayed by more than this include a note that they are late.
 pub const LATE_AFTER_MS: TimeDelta = TimeDelta::from_mins(2);
-/// Characters of one text in a message (a summary, a region's words).
+/// Maximum length of one piece of text in a message, such as the summary or a region's error.
 pub const MESSAGE_TEXT_CHARS: usize = 300;
-/// Members of a group that a notification names.
+/// Maximum number of group members listed in a notification.
 pub const NOTICE_MEMBERS: usize = 30;
-/// Rows of one lane that are read.
+/// Maximum number of deliveries loaded for one incident and recipient.
 pub const LANE_ROWS: usize = 200;
-/// Channels of one route.
+/// Maximum number of channels per route.
 pub const ROUTE_CHANNELS: usize = 32;
-/// Spans of hours of one route.
+/// Maximum number of time spans in a route's `hours`.
 pub const ROUTE_HOURS: usize = 32;
-/// Steps of one route's escalation.
+/// Maximum number of escalation steps per route.
 pub const ESCALATION_STEPS: usize = 10;
-/// The shortest time between two reminders.
+/// Minimum interval between reminders.
 pub const REMINDER_SHORTEST: Span = Span::from_secs(60);
-/// The longest time between two reminders, and until a step of an escalation.
+/// Maximum interval between reminders, and maximum delay of an escalation step.
 pub const FOLLOW_UP_LONGEST: Span = Span::from_secs(7 * 86_400);
-/// Phone numbers of one channel.
+/// Maximum number of phone numbers per channel.
 pub const PHONE_RECIPIENTS: usize = 20;
-/// Characters of an SMS without its link. With the link it is at most three segments.
+/// Maximum length of an SMS, excluding its link. Including the link, it takes at most three
+/// segments.
 pub const SMS_TEXT_CHARS: usize = 160;
-/// Characters of the name of a post in a Discord forum.
+/// Maximum length of a Discord forum post's name.
 pub const DISCORD_POST_CHARS: usize = 100;
-/// Labels that a route, silence or maintenance window may name.
+/// Maximum number of labels in the selector of a route, silence or maintenance window.
 pub const MATCH_LABELS: usize = 32;
-/// Monitors that a silence or maintenance window may name.
+/// Maximum number of monitors that a silence or maintenance window can list.
 pub const SUPPRESSION_MONITORS: usize = 200;
-/// Changes of those names that a silence or maintenance window remembers, the newest ones.
+/// Maximum number of monitor name changes retained per silence or maintenance window. The oldest
+/// are dropped first.
 pub const SUPPRESSION_NAME_CHANGES: usize = 1_000;
-/// A silence's comment or a window's name.
+/// Maximum length of a silence's comment or a maintenance window's name.
 pub const SUPPRESSION_TEXT_CHARS: usize = 500;
-/// How long a silence or maintenance window may last: 400 days, in ms.
+/// Maximum duration of a silence or maintenance window (400 days).
 pub const SUPPRESSION_LONGEST_MS: TimeDelta = TimeDelta::from_days(400);
-/// How long one occurrence of a repeated maintenance window may last: 7 days, in ms.
+/// Maximum duration of one occurrence of a recurring maintenance window (7 days).
 pub const REPEATED_LONGEST_MS: TimeDelta = TimeDelta::from_days(7);
-/// Days of a month on which one maintenance window begins.
+/// Maximum number of days of the month on which a maintenance window can start.
 pub const MONTH_DAYS: usize = 31;

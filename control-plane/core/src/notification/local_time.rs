@@ -1,7 +1,7 @@
-//! Shows the times of a message in the time zone of its channel.
+//! Converts the times in a message to its channel's time zone.
 //!
-//! Sentences are stored with times in UTC, long before a channel is known. So the finished message is
-//! converted.
+//! Summaries are stored with UTC times long before the channel is known, so the conversion is
+//! applied to the finished message.
 
 use super::Message;
 use super::repeat::{ZONE_RULE, zone};
@@ -9,17 +9,17 @@ use hyperverge_protocol::problem::FieldProblem;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
-/// How [`crate::time_text::utc`] writes a time.
+/// The time format produced by [`crate::time_text::utc`].
 const FORMAT: &str = "%Y-%m-%d %H:%M:%S";
 const FORMAT_BYTES: usize = "2026-01-02 03:04:05".len();
 const UTC: &str = " UTC";
 
-/// The rule that a channel's `time_zone` breaks.
+/// Validates a channel's `time_zone`.
 pub fn check_time_zone(name: &str) -> Option<FieldProblem> {
     zone(name).is_none().then(|| FieldProblem::new("time_zone", ZONE_RULE))
 }
 
-/// Converts every time in `message`.
+/// Converts every UTC time in `message` to the named time zone.
 pub fn in_time_zone(message: &mut Message, name: &str) {
     let Some(zone) = zone(name) else { return };
     let Message { headline, lead, notes, facts, regions, members, .. } = message;
@@ -34,7 +34,8 @@ pub fn in_time_zone(message: &mut Message, name: &str) {
     }
 }
 
-/// `part` with the time at its end in `zone`, if it ends with one.
+/// Converts the UTC time at the end of `part` to `zone`. Returns `None` if `part` doesn't end with
+/// a time.
 fn converted(part: &str, zone: &TimeZone) -> Option<String> {
     let text = part.strip_suffix(UTC)?;
     let (before, time) = text.split_at_checked(text.len().checked_sub(FORMAT_BYTES)?)?;

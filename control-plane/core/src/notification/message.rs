@@ -1,8 +1,8 @@
-//! Puts a notification into words: what, since when, where, why, and how long it lasted.
+//! Composes the text of a notification: what failed, when, where, why and for how long.
 //!
-//! It may wake somebody who does not know HyperVerge. So it is short, and links to the details.
-//! Every channel uses these words. Texts from outside, such as a region's message that quotes a
-//! target's answer, are cleaned and shortened here for all channels.
+//! The message may wake someone who doesn't know HyperVerge, so it is short and links to the
+//! details. All channels share this text. Untrusted input, such as a region's error message quoting
+//! a target's response, is sanitised and truncated here.
 
 use super::headline::{described, extent, headline, lasted, subject, why};
 use super::limits::{LATE_AFTER_MS, MESSAGE_TEXT_CHARS};
@@ -17,7 +17,7 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{elapsed, utc};
 
 impl Message {
-    /// As plain text. `why_you`: why the reader gets it.
+    /// Renders the message as plain text. `footer` explains why the recipient is getting it.
     pub fn text(&self, why_you: &str) -> String {
         let mut lines = vec![self.lead.clone(), String::new()];
         for note in &self.notes {
@@ -25,6 +25,7 @@ impl Message {
         }
         let facts = self.facts.iter();
         lines.extend(facts.map(|fact| format!("{:<9} {}", format!("{}:", fact.label), fact.text)));
+
         for (title, items) in [("These:", &self.members), ("Seen from each region:", &self.regions)]
         {
             if !items.is_empty() {
@@ -32,6 +33,7 @@ impl Message {
                 lines.extend(items.iter().map(|item| format!("  {item}")));
             }
         }
+
         if !self.link.is_empty() {
             lines.extend([String::new(), format!("Details: {}", self.link)]);
         }
@@ -41,63 +43,66 @@ impl Message {
     }
 }
 
-/// If an incident ends this much later than its target is up again, the message says so, ms.
+/// The message mentions the settling period if the incident resolved at least this long after the
+/// target recovered.
 const SETTLED_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// The state of an incident when the message is sent.
+/// The state of an incident at the time when a message is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
-    /// `open`, `acknowledged` or `resolved`.
+    /// One of `open`, `acknowledged` or `resolved`.
     pub state: String,
     pub verdict: String,
     pub resolved_at_ms: Option<Timestamp>,
 }
 
-/// What an attempt knows besides the notification. Times in ms.
+/// Information about a delivery attempt that isn't part of the stored notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Circumstances {
     /// When the delivery was created.
     pub made_at: Timestamp,
-    /// When this attempt is made.
+    /// The time of this attempt.
     pub now: Timestamp,
-    /// Somebody resent it from the dead letters.
+    /// Whether a user resent the delivery from the dead letter queue.
     pub replayed: bool,
-    /// `None` if the incident is not stored any more.
+    /// The incident's current state, or `None` if it has been deleted.
     pub standing: Option<Standing>,
 }
 
 impl Circumstances {
-    /// How late the message is, ms, if that is worth saying.
+    /// Returns how late the message is, if it was resent or is late enough to mention.
     pub fn late_by(&self) -> Option<TimeDelta> {
         let late = self.now.saturating_since(self.made_at).max(TimeDelta::ZERO);
         (self.replayed || late >= LATE_AFTER_MS).then_some(late)
     }
 }
 
-/// A line of a message: `Since: 2026-01-02 03:04:05 UTC`.
+/// A labelled line in a message, such as `Since: 2026-01-02 03:04:05 UTC`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fact {
     pub label: &'static str,
     pub text: String,
 }
 
-/// A notification in words.
+/// The human-readable content of a notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
-    /// `[DOWN] checkout-api: answers 500, 3 of 3 regions`; a single line.
+    /// A single-line title, such as `[DOWN] checkout-api: answers 500, 3 of 3 regions`.
     pub headline: String,
-    /// One sentence.
+    /// The opening sentence.
     pub lead: String,
-    /// Say that the message is late, and what the incident's state is.
+    /// Additional remarks, for example that the message is late and what the incident's state is
+    /// now.
     pub notes: Vec<String>,
     pub facts: Vec<Fact>,
-    /// `eu-west: down, it refused the connection`.
+    /// One line per region, such as `eu-west: down, it refused the connection`.
     pub regions: Vec<String>,
-    /// Other monitors that it concerns, each with what was seen, and how many more there are.
+    /// One line per additional affected monitor with its error, followed by a count of any that
+    /// were omitted.
     pub members: Vec<String>,
-    /// The page of the incident.
+    /// The URL of the incident's page.
     pub link: String,
-    /// What the reader can do without an account. Empty when the incident is over.
+    /// Action links that work without an account. Empty once the incident is resolved.
     pub actions: Vec<Link>,
 }
 
@@ -108,8 +113,8 @@ pub struct Link {
     pub url: String,
 }
 
-/// Puts a notification into words. `opening`: the notification of the incident's beginning that the
-/// recipient got.
+/// Composes the message for `notice`. `opening` is the notification that first told this recipient
+/// about the incident.
 pub fn compose(
     notice: &Notice,
     opening: Option<&Notice>,
@@ -124,7 +129,8 @@ pub fn compose(
         notes: notes(notice, circumstances),
         facts: facts(notice, opening),
         regions: match notice.subject.kind.as_str() {
-            // The other fields already say what a job reported.
+            // Skip a heartbeat monitor's placeholder region, because other fields already describe
+            // the job.
             "monitor" => {
                 let regions = notice.regions.iter().filter(|region| region.region != JOB);
                 regions.map(region_line).collect()
@@ -137,7 +143,7 @@ pub fn compose(
     }
 }
 
-/// A summary of several notifications.
+/// Composes a digest that combines several notifications.
 fn summary(notice: &Notice, collected: &NoticeCollected, circumstances: &Circumstances) -> Message {
     let NoticeCollected { lines, open, resolved, .. } = collected;
     let what = match (open, resolved) {
@@ -145,11 +151,13 @@ fn summary(notice: &Notice, collected: &NoticeCollected, circumstances: &Circums
         (0, over) => format!("{over} incidents are over"),
         (open, over) => format!("{open} open incidents, {over} are over"),
     };
+
     let mut members: Vec<String> = lines.iter().map(|line| clean(line)).collect();
     let unnamed = (open + resolved).saturating_sub(lines.len());
     if unnamed > 0 {
         members.push(format!("and {unnamed} more"));
     }
+
     let url = notice.incident_url.split('#').next().unwrap_or_default();
     Message {
         headline: format!("[SUMMARY] {what}"),
@@ -192,7 +200,8 @@ fn lead(notice: &Notice) -> String {
     }
 }
 
-/// `checkout is down too`, if people were notified of the others before.
+/// Describes the members that joined a group since its last notification, for example
+/// `checkout is down too`.
 fn newcomers(notice: &Notice, group: &NoticeGroup) -> Option<String> {
     let first = clean(group.news.first()?);
     let is_over = |it: &NoticeMember| it.resolved_at_ms.is_some() && group.news.contains(&it.name);
@@ -230,7 +239,7 @@ fn member_lines(group: &NoticeGroup) -> Vec<String> {
     }
 }
 
-/// `checkout-api: answers 500, since 2026-01-02 03:04:05 UTC`.
+/// Formats a group member, for example `checkout-api: answers 500, since 2026-01-02 03:04:05 UTC`.
 fn member_line(member: &NoticeMember) -> String {
     let name = clean(&member.name);
     let since = utc(member.started_at_ms);
@@ -249,8 +258,8 @@ fn member_line(member: &NoticeMember) -> String {
     }
 }
 
-/// Whether missing data is what the notification is about. Otherwise the target is, and advice
-/// about an agent would mislead.
+/// Returns `true` if the notification is about missing data. Advice about agents would be
+/// misleading when the target itself is the problem.
 fn lacks_data(notice: &Notice) -> bool {
     notice.subject.kind != "monitor"
         || matches!(
@@ -266,6 +275,7 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     };
     let (since, until) = span(notice);
     let is_over = notice.kind == NoticeKind::Resolved;
+
     add("What", Some(what(notice)));
     add("Why", why(described(notice, opening)).filter(|_| notice.group.is_none()));
     add("Output", notice.output.as_deref().map(clean).filter(|output| !output.is_empty()));
@@ -273,11 +283,13 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     add("Until", until.map(utc));
     add("Lasted", lasted(notice));
     add("Settled", settled(notice, until));
+
     let verdict = clean(&notice.verdict);
     let extent = extent(notice).filter(|_| !is_over && notice.group.is_none());
     add("Where", extent.map(|extent| format!("{verdict} in {extent}")));
     add("Shared", notice.group.as_ref().map(|group| clean(&group.cause)));
     add("Severity", Some(clean(&notice.severity)));
+
     let silent = notice.regions.iter().filter(|region| region.state == "unknown");
     let remedy = silent.filter_map(|region| remedy(region.reason.as_deref()?)).next();
     let remedy = remedy.or_else(|| {
@@ -288,7 +300,7 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     facts
 }
 
-/// When the incident ended, if that was noticeably later than the target was up again.
+/// Describes when the incident resolved, if that was noticeably later than the target's recovery.
 fn settled(notice: &Notice, until: Option<Timestamp>) -> Option<String> {
     let (resolved, until) = (notice.resolved_at_ms?, until?);
     let stayed = resolved.saturating_since(until);
@@ -301,8 +313,9 @@ fn what(notice: &Notice) -> String {
     if let Some(group) = &notice.group {
         return clean(&group.title);
     }
+
     let name = clean(&notice.subject.name);
-    // Commands take the name, so it stays beside the title.
+    // Show the name as well as the title, because CLI commands need the name.
     let name =
         notice.title.as_ref().map(|title| format!("{} ({name})", clean(title))).unwrap_or(name);
     match &notice.target {
@@ -311,8 +324,8 @@ fn what(notice: &Notice) -> String {
     }
 }
 
-/// The beginning and the end. A group lasts from its first member that fails to its last. Only the
-/// notification of an end has an end.
+/// Returns the outage's start time and, for resolution notices, its end time. A group spans from
+/// its first member's failure to its last member's recovery.
 pub(super) fn span(notice: &Notice) -> (Timestamp, Option<Timestamp>) {
     let group = notice.group.as_ref();
     let since = group.and_then(|group| group.started_at_ms).unwrap_or(notice.started_at_ms);
@@ -332,12 +345,14 @@ fn notes(notice: &Notice, circumstances: &Circumstances) -> Vec<String> {
                 .to_owned(),
         );
     }
+
     notes.extend(
         notice.follow_up.as_ref().filter(|_| notice.collected.is_none()).map(follow_up_line),
     );
     if notice.is_partial && notice.collected.is_none() {
         notes.push("Other monitors with the same cause have not recovered yet.".to_owned());
     }
+
     if let Some(late) = circumstances.late_by() {
         let replayed = if circumstances.replayed { " and was sent again by hand" } else { "" };
         notes.push(format!(
@@ -373,7 +388,7 @@ fn standing_line(standing: &Standing) -> String {
     }
 }
 
-/// `eu-west: down, answered 500, expected 200-299`.
+/// Formats a region's state, for example `eu-west: down, answered 500, expected 200-299`.
 fn region_line(region: &NoticeRegion) -> String {
     let line = format!("{}: {}", clean(&region.region), clean(&region.state));
     let message = region.message.as_deref().map(clean).filter(|text| !text.is_empty());
@@ -381,7 +396,7 @@ fn region_line(region: &NoticeRegion) -> String {
     why.map_or_else(|| line.clone(), |why| format!("{line}, {why}"))
 }
 
-/// Turns a text from outside into one line without control characters, and not too long.
+/// Converts untrusted text to a single line of bounded length, without control characters.
 pub(crate) fn clean(text: &str) -> String {
     let printable = |c: char| if c.is_control() || is_invisible(c) { ' ' } else { c };
     let cut: String = text.chars().take(MESSAGE_TEXT_CHARS).map(printable).collect();
@@ -392,7 +407,8 @@ pub(crate) fn clean(text: &str) -> String {
     line
 }
 
-/// Line and paragraph separators, and characters that change the direction of a text.
+/// Returns `true` for Unicode line and paragraph separators, and for bidirectional control
+/// characters.
 fn is_invisible(c: char) -> bool {
     matches!(c, '\u{2028}' | '\u{2029}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

@@ -1,14 +1,14 @@
-//! Step 7: decides which channels are notified, when, and how often a delivery is retried.
+//! Decides which channels to notify, when to notify them and how to retry deliveries (step 7).
 //!
-//! - [`Notice`] is the content of a notification. It is stored with the delivery, and never
-//!   changes.
-//! - [`route`] decides which channels are notified, and [`suppression`] what is suppressed for a time.
-//! - [`coverage`] decides when a monitor was suppressed in the past.
-//! - [`ChannelConfig`] is the configuration of a channel. To add a kind of channel, see
-//!   `channels/mod.rs`.
-//! - [`plan_lane`] decides which delivery is next, and [`after_attempt`] what follows an attempt.
-//! - [`compose`] puts a notification into words for all channels. [`Templates`] are a channel's own
-//!   words.
+//! - [`Notice`] is the immutable content of a notification, stored with its delivery.
+//! - [`route`] selects the channels to notify, and [`suppression`] handles temporary suppressions.
+//! - [`coverage`] determines when a monitor was suppressed in the past.
+//! - [`ChannelConfig`] holds a channel's configuration. See `channels/mod.rs` to add a kind of
+//!   channel.
+//! - [`plan_lane`] picks the next delivery, and [`plan_after_attempt`] handles the result of an
+//!   attempt.
+//! - [`compose`] generates the message text for all channels, which [`Templates`] can override per
+//!   channel.
 
 pub mod coverage;
 pub mod escalation;

@@ -1,4 +1,4 @@
-//! The day of a month on which a maintenance window begins.
+//! Days of the month on which a recurring maintenance window can start.
 
 use super::repeat::Day;
 use jiff::civil::Date;
@@ -11,12 +11,12 @@ const LAST: i8 = 31;
 const RULE: &str = "must be a day from 1 to 31, `last day`, or a weekday after first, second, \
     third, fourth or last, such as `first sunday`";
 
-/// Each of them occurs once in every month.
+/// A day that occurs exactly once in every month.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MonthDay {
-    /// 1 to 31. A shorter month uses its last day.
+    /// A day number from 1 to 31. Shorter months use their last day instead.
     Number(i8),
-    /// The first to fourth such weekday.
+    /// The first, second, third or fourth occurrence of a weekday.
     Nth(i8, Day),
     Last(Day),
 }
@@ -38,6 +38,7 @@ impl MonthDay {
                 ["st", "nd", "rd", "th", "."].iter().find_map(|end| word.strip_suffix(end));
             named.or(digits.unwrap_or(word).parse().ok())
         };
+
         match text.split_whitespace().collect::<Vec<_>>()[..] {
             ["last"] | ["last", "day"] => Some(Self::Number(LAST)),
             ["last", day] => day.parse().ok().map(Self::Last),

@@ -1,6 +1,7 @@
-//! How the list of monitors of a silence or maintenance window has changed.
+//! Tracks changes to the list of monitors in a silence or maintenance window.
 //!
-//! The list follows a rename. The past must keep the names of its time, so each change is stored.
+//! The list is updated when a monitor is renamed. Each change is stored so that past periods can be
+//! matched against the names in use at the time.
 
 use super::limits::SUPPRESSION_NAME_CHANGES;
 use super::suppression::Matchers;
@@ -8,20 +9,20 @@ use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// The changes of one list, in order.
+/// The changes to one list of monitor names, in chronological order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameChanges(Vec<NameChange>);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct NameChange {
-    /// The first ms of the new list.
+    /// When the change took effect.
     at: Timestamp,
     removed: Vec<String>,
     added: Vec<String>,
 }
 
 impl NameChanges {
-    /// Stores that the list is `after` from `at` on.
+    /// Records that the list changed from `before` to `after` at time `at`.
     pub fn record(&mut self, before: &[String], after: &[String], at: Timestamp) {
         let without = |all: &[String], others: &[String]| -> Vec<String> {
             all.iter().filter(|name| !others.contains(name)).cloned().collect()
@@ -30,13 +31,16 @@ impl NameChanges {
         if removed.is_empty() && added.is_empty() {
             return;
         }
-        // Renames of two monitors may commit in another order than they began.
+
+        // Insert in time order, because concurrent renames may commit in a different order from the
+        // one they started in.
         let place = self.0.partition_point(|earlier| earlier.at <= at);
         self.0.insert(place, NameChange { at, removed, added });
         self.0.drain(..self.0.len().saturating_sub(SUPPRESSION_NAME_CHANGES));
     }
 
-    /// The name that has taken the place of `name`, or `name` itself.
+    /// Follows renames to find the current name for `name`. Returns `name` itself if it was never
+    /// renamed.
     pub fn successor<'a>(&'a self, name: &'a str) -> &'a str {
         self.0.iter().fold(name, |name, change| match (&change.removed[..], &change.added[..]) {
             ([from], [to]) if from == name => to,
@@ -44,7 +48,8 @@ impl NameChanges {
         })
     }
 
-    /// The matchers of each time that touches `range`, the newest first.
+    /// Splits `range` into periods and returns the matchers that applied in each, most recent
+    /// first.
     pub fn periods(
         &self,
         present: &Matchers,
@@ -60,12 +65,13 @@ impl NameChanges {
             matchers.monitors.retain(|name| !change.added.contains(name));
             matchers.monitors.extend(change.removed.iter().cloned());
         }
+
         periods.push((range.start..until, matchers));
         periods
     }
 }
 
-/// Replaces `from` by `to` in a list of monitors. A name that is in the list already does not repeat.
+/// Replaces `from` with `to` in a list of monitor names, without creating a duplicate.
 pub fn rename_in(names: &mut Vec<String>, from: &str, to: &str) {
     if names.iter().any(|name| name == to) {
         names.retain(|name| name != from);

@@ -1,53 +1,54 @@
 //! The content of a notification.
 //!
-//! It is stored with its delivery when that is created, and never changes. A retry days later
-//! reports what was true then. Words such as the verdict are stored as text, so that every version
-//! can read them. Times are ms of the database's clock.
+//! A notice is stored when its delivery is created and never changes, so a retry days later still
+//! reports the original facts. Enums such as the verdict are stored as strings so that every
+//! version can read them. Times come from the database's clock.
 
 use crate::correlation::RegionView;
 use crate::ids::{GroupId, IncidentId};
 use crate::recovery::{EndFacts, EndKind};
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::failure::{FailureDetails};
+use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Why people are notified.
+/// The event that a notification reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NoticeKind {
-    /// An incident began.
+    /// An incident was opened.
     Opened,
-    /// It fails in more regions than the last notification said.
+    /// More regions are failing than the last notification reported.
     Widened,
-    /// It is over.
+    /// The incident was resolved.
     Resolved,
-    /// It goes on, and nobody has acknowledged it.
+    /// The incident is still open and unacknowledged.
     Reminder,
 }
 
-/// A word that is no kind of notice.
+/// The error returned when parsing an unrecognised notice kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a kind of notice")]
 pub struct UnknownNoticeKind(pub String);
 
 impl Notice {
-    /// How it ended, if it reports an end. A group has recovered only if all its members have.
+    /// Returns how the incident ended, if this is a resolution notice. A group only counts as
+    /// recovered if all of its members recovered.
     pub fn ending(&self) -> Option<&NoticeEnd> {
         let of_member = self.group.as_ref().and_then(|group| group.unrecovered.as_ref());
-        of_member.or(self.end.as_ref()).filter(|_| self.kind == NoticeKind::Resolved)
+        if self.kind == NoticeKind::Resolved { of_member.or(self.end.as_ref()) } else { None }
     }
 }
 
 impl NoticeGroup {
-    /// How many members it does not name.
+    /// Returns the number of members that are omitted from `members`.
     pub fn unnamed(&self) -> usize {
         self.count.saturating_sub(self.members.len())
     }
 }
 
 impl NoticeKind {
-    /// The word in the database, and after `incident.` in a webhook's `type`.
+    /// Returns the name used in the database, and after `incident.` in a webhook's `type`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Opened => "opened",
@@ -75,10 +76,11 @@ impl std::str::FromStr for NoticeKind {
     }
 }
 
-/// What the incident is about.
+/// The monitor, agent or other resource that an incident is about.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeSubject {
-    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret`, `latency` or `objective`.
+    /// One of `monitor`, `agent`, `region`, `database`, `channel`, `secret`, `latency` or
+    /// `objective`.
     pub kind: String,
     pub id: String,
     pub name: String,
@@ -88,12 +90,12 @@ pub struct NoticeSubject {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeRegion {
     pub region: String,
-    /// `up`, `degraded`, `down` or `unknown`.
+    /// One of `up`, `degraded`, `down` or `unknown`.
     pub state: String,
     pub since_ms: Option<Timestamp>,
-    /// A word of `protocol::outcome::Reason`.
+    /// The string form of a `protocol::outcome::Reason`.
     pub reason: Option<String>,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,74 +115,77 @@ impl From<&RegionView> for NoticeRegion {
     }
 }
 
-/// What people are notified of.
+/// A snapshot of an incident, taken when a notification about it is created.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub kind: NoticeKind,
     pub incident_id: IncidentId,
-    /// The event of the incident's timeline that it reports.
+    /// Sequence number of the timeline event being reported.
     pub event_number: i64,
     pub subject: NoticeSubject,
     /// The monitor's title, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
-    /// The monitor's labels. Older versions did not store them.
+    /// The monitor's labels. Empty in notices stored by older versions.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
     /// The target, if the subject is a monitor.
     pub target: Option<String>,
-    /// `down`, `degraded` or `unknown`, also when the incident is over.
+    /// One of `down`, `degraded` or `unknown`, even after the incident is resolved.
     pub verdict: String,
-    /// `local`, `regional` or `global`.
+    /// One of `local`, `regional` or `global`.
     pub scope: String,
-    /// `critical`, `warning` or `info`.
+    /// One of `critical`, `warning` or `info`.
     pub severity: String,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub summary: String,
-    /// The most frequent reason of the failing regions.
+    /// The most common reason among the failing regions.
     pub cause: Option<String>,
     pub regions: Vec<NoticeRegion>,
-    /// When the target began to fail.
+    /// When the target started failing.
     pub started_at_ms: Timestamp,
     /// When the incident opened.
     pub opened_at_ms: Timestamp,
     pub resolved_at_ms: Option<Timestamp>,
-    /// When the target was up again, if the incident ended later. Older versions did not store it.
+    /// When the target recovered, if that was before the incident resolved. Not stored by older
+    /// versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovered_at_ms: Option<Timestamp>,
-    /// How the incident ended. Older versions did not store it.
+    /// How the incident ended. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<NoticeEnd>,
-    /// What the monitor's owner wrote for such a case.
+    /// The monitor owner's instructions for handling incidents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runbook: Option<String>,
-    /// The notification of the beginning never arrived, so this one reports the beginning too.
+    /// Whether this notice must also report the incident's start, because the opening notification
+    /// never arrived.
     #[serde(default)]
     pub opening_included: bool,
-    /// The page of the incident.
+    /// The URL of the incident's page.
     pub incident_url: String,
-    /// The group that it reports, if there is one. Older versions did not store it.
+    /// The incident group being reported, if any. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<NoticeGroup>,
-    /// The monitors without data, because this agent or region is offline.
+    /// The monitors that have no data because this agent or region is offline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub affected: Option<NoticeAffected>,
-    /// What a summary reports.
+    /// The combined notifications, if this notice is a digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub collected: Option<NoticeCollected>,
-    /// The end of what a failed job wrote.
+    /// The tail of a failed job's log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<String>,
-    /// Set if it is sent because nobody has acknowledged the incident.
+    /// Set for reminders and escalations about an unacknowledged incident.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow_up: Option<NoticeFollowUp>,
-    /// It ends this channel's alert, while other monitors of the group still fail.
+    /// Whether this resolves the channel's alert while other monitors in the group are still
+    /// failing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_partial: bool,
-    /// Its severity is above that of the earlier notifications.
+    /// Whether the severity is higher than in earlier notifications.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_raised: bool,
-    /// It is about no outage. Older versions did not store it.
+    /// Whether the incident is a warning rather than an outage. Not stored by older versions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_low_priority: bool,
 }
@@ -188,11 +193,11 @@ pub struct Notice {
 /// How an incident ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeEnd {
-    /// `recovered`, `no_longer_watched` or `superseded`.
+    /// One of `recovered`, `no_longer_watched` or `superseded`.
     pub kind: String,
-    /// Why, unless it recovered.
+    /// Why the incident was closed, if it didn't recover.
     pub reason: Option<String>,
-    /// Says why people hear of it late.
+    /// Explains why the incident was reported late.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub late: Option<String>,
 }
@@ -202,7 +207,7 @@ impl NoticeEnd {
         self.kind == EndKind::Recovered.as_str()
     }
 
-    /// `no longer watched`.
+    /// Returns the kind in human-readable form, such as `no longer watched`.
     pub(super) fn words(&self) -> String {
         self.kind.replace('_', " ")
     }
@@ -215,94 +220,95 @@ impl From<EndFacts> for NoticeEnd {
     }
 }
 
-/// A reminder, or a step of an escalation.
+/// Details of a reminder or an escalation step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeFollowUp {
-    /// How long ago people were first notified.
+    /// Time since the first notification.
     pub unacknowledged_ms: TimeDelta,
-    /// The route that escalates.
+    /// The name of the route that triggered the escalation.
     pub route: Option<String>,
-    /// The first is 1.
+    /// The escalation step number, starting at 1.
     pub step: Option<usize>,
 }
 
-/// Several notifications in one.
+/// A digest that combines several notifications.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeCollected {
-    /// The subject line that each would have had, the first few
-    /// ([`super::limits::NOTICE_MEMBERS`]).
+    /// The headlines of the combined notifications, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub lines: Vec<String>,
-    /// Incidents that are open, and those that are over.
+    /// Number of incidents in the digest that are still open.
     pub open: usize,
     pub resolved: usize,
-    /// The highest severity of the open ones.
+    /// The highest severity among the open incidents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<String>,
 }
 
-/// Monitors without data.
+/// The monitors that have no data because an agent or region is offline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeAffected {
-    /// Names, the first few ([`super::limits::NOTICE_MEMBERS`]).
+    /// Monitor names, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub monitors: Vec<String>,
-    /// How many there are.
+    /// Total number of affected monitors.
     pub count: usize,
 }
 
-/// Incidents of one cause, in one notification.
+/// A group of incidents with a common cause, reported in one notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeGroup {
     pub id: GroupId,
-    /// `host edge.example.com`: what they share.
+    /// The attribute that the members have in common, such as `host edge.example.com`.
     pub cause: String,
-    /// `42 monitors on the host edge.example.com`.
+    /// A title such as `42 monitors on the host edge.example.com`.
     pub title: String,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub summary: String,
-    /// Names of members, the first few ([`super::limits::NOTICE_MEMBERS`]).
+    /// Member names, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub members: Vec<String>,
-    /// How many there are.
+    /// Total number of members.
     pub count: usize,
-    /// The same members, each with what was seen. Older versions did not store it.
+    /// Details of each monitor in `members`, including its error. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<NoticeMember>,
-    /// Names of new members, the first few. Empty if people were not notified of the group before.
+    /// Names of the first few members added since the last notification. Empty in the group's first
+    /// notification.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub news: Vec<String>,
-    /// How many new members there are.
+    /// Total number of members added since the last notification.
     #[serde(default)]
     pub news_count: usize,
-    /// How many members fail now. Older versions did not store it.
+    /// Number of members that are currently failing. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_count: Option<usize>,
-    /// How many members were deleted or disabled while they failed.
+    /// Number of members that were deleted or disabled while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub stopped_count: usize,
-    /// The end of the first member that ended without a recovery.
+    /// Set if any member was closed without recovering, and describes the first such member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unrecovered: Option<NoticeEnd>,
-    /// When the first member began to fail. Older versions did not store it.
+    /// When the first member started failing. Not stored by older versions.
     #[serde(default)]
     pub started_at_ms: Option<Timestamp>,
-    /// When the last member recovered, if all did.
+    /// When the last member recovered, once all members have.
     #[serde(default)]
     pub resolved_at_ms: Option<Timestamp>,
 }
 
-/// A member of a group.
+/// One incident in a group notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeMember {
     pub name: String,
-    /// In a few words: `answers 500`.
+    /// A short description of the failure, such as `answers 500`.
     pub seen: Option<String>,
     pub started_at_ms: Timestamp,
     pub resolved_at_ms: Option<Timestamp>,
-    /// It was deleted or disabled while it failed.
+    /// Whether the monitor was deleted or disabled while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_stopped: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<NoticeEnd>,
-    /// The channel has no alert for it, so the channel's end does not wait for it.
+    /// Whether the member is only listed for context. The channel has no alert for it, so it
+    /// doesn't delay the channel's recovery notification.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_context: bool,
 }
@@ -327,6 +333,7 @@ mod tests {
         });
         let notice: Notice = serde_json::from_value(stored).unwrap();
         assert_eq!((notice.group, notice.opening_included), (None, false));
+
         let group = serde_json::json!({
             "id": Uuid::nil(), "cause": "host h", "title": "2 monitors on the host h",
             "summary": "2 monitors on the host h are down", "members": ["a", "b"], "count": 2,

@@ -1,5 +1,4 @@
-//! What is sent to a channel: one message to one recipient, the request that carries it, and the
-//! receiver's answer.
+//! Types for sending a message to a recipient: the message, the HTTP request and the response.
 
 use super::{AttemptResult, Circumstances, Message, Notice};
 use crate::ids::{ChannelId, DeliveryId};
@@ -9,67 +8,69 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use std::time::Duration;
 
-/// One message to one recipient.
+/// A message that is ready to be sent to one recipient.
 #[derive(Debug, Clone)]
 pub struct Outgoing {
-    /// The id of the delivery, the same on every attempt. Sent as `webhook-id` or `Message-ID`.
+    /// The delivery ID, which is stable across retries. Sent as `webhook-id` or `Message-ID`.
     pub id: DeliveryId,
     pub channel_name: String,
-    /// `None` without a channel, and for an alert that an older version opened, whose key lacks it.
+    /// The channel's ID. `None` if there is no channel, or if an older version opened the alert
+    /// with a key that doesn't include the ID.
     pub channel_id: Option<ChannelId>,
-    /// One of `Channel::recipients`.
+    /// The recipient, as returned by `Channel::recipients`.
     pub recipient: String,
     pub content: Content,
-    /// The same in words.
+    /// The human-readable form of `content`.
     pub message: Message,
-    /// The delivery that notified this recipient of the incident's beginning.
+    /// The ID of the delivery that first notified this recipient of the incident.
     pub opening_id: Option<DeliveryId>,
-    /// What `Channel::reference` returned for an earlier message about the same incident.
+    /// The provider's identifier for an earlier message about this incident, from
+    /// `Channel::extract_reference`.
     pub reference: Option<Value>,
-    /// Set when it goes to a subscriber instead of a channel.
+    /// Set if the message is for a subscriber rather than a channel.
     pub subscription: Option<Subscription>,
 }
 
-/// Why somebody without a channel gets a mail.
+/// Details for an email that is sent to a subscriber rather than through a channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscription {
-    /// The sentence about it at the end of the mail.
+    /// A closing sentence that explains why the subscriber is getting the email.
     pub why: String,
-    /// A single request to this URL ends the subscription (RFC 8058).
+    /// The one-click unsubscribe URL (RFC 8058).
     pub unsubscribe_url: Option<String>,
-    /// The text of the update. The HTML form of a mail shows it instead of the notes.
+    /// The text of the update, which replaces the notes in the HTML version of the email.
     pub markdown: Option<String>,
-    /// The colour of the page.
+    /// The status page's accent colour.
     pub colour: Option<String>,
 }
 
-/// What a message is about.
+/// The structured content of an outgoing message.
 #[derive(Debug, Clone)]
 pub enum Content {
     Notice(Box<Notice>, Circumstances),
-    /// Somebody tests the channel at this time, ms.
+    /// A test notification, requested at time `at`.
     Test {
         at: Timestamp,
     },
 }
 
-/// What carries a message.
+/// The transport-specific form of a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Payload {
     Http(HttpRequest),
-    /// The e-mail sender writes the mail itself.
+    /// An email. There is no data, because the email sender builds the message itself.
     Mail,
 }
 
-/// A request with a body.
+/// An HTTP request to a notification provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
-    /// `POST`, unless the provider needs another.
+    /// The HTTP method, which is `POST` for most providers.
     pub method: &'static str,
     pub url: String,
     pub content_type: &'static str,
     pub body: String,
-    /// Besides those that every request has.
+    /// Headers to send in addition to the standard headers.
     pub headers: Vec<(String, String)>,
 }
 
@@ -81,7 +82,7 @@ impl HttpRequest {
         Self { method: "POST", url, content_type, body: body.to_string(), headers: Vec::new() }
     }
 
-    /// A request with the fields of a form.
+    /// Creates a POST request with a URL-encoded form body.
     pub fn form(url: String, fields: &[(&str, String)]) -> Self {
         let body =
             url::form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
@@ -100,21 +101,23 @@ impl HttpRequest {
     }
 }
 
-/// What a receiver answered to a request.
+/// A receiver's response to a notification request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpAnswer {
     pub status: u16,
-    /// How long the receiver asks to wait.
+    /// How long the receiver asked us to wait before retrying.
     pub retry_after: Option<Duration>,
-    /// The body of a refusal. Other bodies are only read if `Channel::reads_answers` says so. It
-    /// may come from the operator's own network, so it is never shown.
+    /// The response body. It is only read for errors, or if `Channel::needs_response_body` returns
+    /// `true`. It is never shown to users, because it may come from the operator's internal
+    /// network.
     pub body: String,
-    /// The answer in words that may be shown.
+    /// A description of the response that is safe to show to users.
     pub why: String,
 }
 
 impl HttpAnswer {
-    /// 2xx is accepted, 410 is gone, and everything else is retried.
+    /// Classifies the response by status: 2xx is accepted, 410 means that the receiver is gone, and
+    /// anything else is retried.
     pub fn by_status(self) -> AttemptResult {
         match self.status {
             200..=299 => AttemptResult::Accepted,
@@ -123,7 +126,8 @@ impl HttpAnswer {
         }
     }
 
-    /// The same for providers whose refusals (4xx) are permanent.
+    /// Like `classify`, but treats 4xx statuses other than 408, 410 and 429 as permanent
+    /// rejections.
     pub fn refused_by_status(self) -> AttemptResult {
         match self.status {
             408 | 410 | 429 => self.by_status(),

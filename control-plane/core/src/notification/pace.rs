@@ -1,7 +1,7 @@
-//! Sends people a summary instead of many notifications within minutes.
+//! Combines bursts of notifications into digests.
 //!
-//! The first [`AT_ONCE`] within [`WITHIN_MS`] are sent at once. The next ones are collected for
-//! [`COLLECT_MS`] and sent as one message.
+//! The first [`MAX_IMMEDIATE_MESSAGES`] messages in [`RATE_WINDOW_MS`] are sent immediately.
+//! Further notifications are buffered for [`DIGEST_DELAY_MS`] and sent as one message.
 
 use super::{Notice, NoticeCollected, NoticeKind};
 use crate::ids::IncidentId;
@@ -11,23 +11,25 @@ use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 
-/// How many messages are sent at once.
+/// Maximum number of messages per window that are sent without delay.
 pub const AT_ONCE: usize = 5;
-/// The time in which these are counted, ms.
+/// The window over which a recipient's messages are counted.
 pub const WITHIN_MS: TimeDelta = TimeDelta::from_mins(5);
-/// How long the next ones are collected, ms.
+/// How long notifications are buffered before their digest is sent.
 pub const COLLECT_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// The messages that one recipient of a channel got within [`WITHIN_MS`].
+/// The messages sent to one recipient of a channel within [`RATE_WINDOW_MS`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Lately {
     pub messages: usize,
-    /// When the present collection ends.
+    /// When the pending digest will be sent, if there is one.
     pub collects_until: Option<Timestamp>,
 }
 
-/// When a new notification is sent. `together`: how many that are not critical are created with it,
-/// including itself. If there are too many, they are collected at once.
+/// Returns when a new notification should be sent.
+///
+/// `batch_size` is the number of non-critical notifications being created together, including this
+/// one. A batch that exceeds the limit goes straight into a digest.
 pub fn due(lately: Lately, together: usize, now: Timestamp) -> Timestamp {
     match lately.collects_until.filter(|until| *until > now) {
         Some(until) => until,
@@ -36,12 +38,13 @@ pub fn due(lately: Lately, together: usize, now: Timestamp) -> Timestamp {
     }
 }
 
-/// One summary of `notices`, which are in the order of time.
+/// Combines `notices`, which must be in chronological order, into a digest.
 pub fn collected(notices: &[Notice]) -> Option<Notice> {
     let mut newest: BTreeMap<IncidentId, &Notice> = BTreeMap::new();
     for notice in notices {
         newest.insert(notice.incident_id, notice);
     }
+
     let last = notices.last()?;
     let mut newest: Vec<&Notice> = newest.into_values().collect();
     newest.sort_by_key(|notice| (notice.kind == NoticeKind::Resolved, notice.started_at_ms));
@@ -49,6 +52,7 @@ pub fn collected(notices: &[Notice]) -> Option<Notice> {
     let lines = newest.iter().take(NOTICE_MEMBERS).map(|notice| headline(notice, None));
     let open = newest.iter().filter(|notice| notice.kind != NoticeKind::Resolved);
     let severity = open.filter_map(|notice| notice.severity.parse::<Severity>().ok()).max();
+
     let collected = NoticeCollected {
         lines: lines.collect(),
         open: newest.len() - over,
@@ -76,6 +80,7 @@ mod tests {
             (of(1, NoticeKind::Opened, "critical"), of(1, NoticeKind::Resolved, "critical"));
         let (warning, other_end) =
             (of(2, NoticeKind::Opened, "warning"), of(3, NoticeKind::Resolved, "warning"));
+
         let mixed = [outage.clone(), warning.clone(), other_end];
         assert_eq!(severity(&mixed).as_deref(), Some("critical"));
         assert_eq!(severity(&[outage.clone(), warning, end.clone()]).as_deref(), Some("warning"));

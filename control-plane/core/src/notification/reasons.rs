@@ -1,4 +1,4 @@
-//! Explains reasons to people who do not know the list of them.
+//! Human-readable descriptions of reason codes.
 
 use super::NoticeRegion;
 use super::failure_summary::summarise;
@@ -10,11 +10,11 @@ use hyperverge_protocol::legacy;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::redaction::excerpt;
 
-/// How many characters the subject of a message has for what was seen.
+/// Maximum length of the failure description in a headline.
 const SEEN_CHARS: usize = 60;
 
-/// The meaning of a reason, as the end of "because …". A word that this version does not know is
-/// returned as it is.
+/// Explains a reason code as a clause that can follow "because". Unrecognised codes are returned
+/// unchanged.
 pub fn in_words(reason: &str) -> &str {
     match Reason::parse(reason) {
         Some(known) => words(known),
@@ -107,8 +107,9 @@ fn words(reason: Reason) -> &'static str {
     }
 }
 
-/// What a check saw, short enough for a subject: `answers 500`, `connection refused`. `message` is
-/// only parsed if there are no `failure` details.
+/// Describes a failed check briefly enough for a headline, such as `connection refused`.
+///
+/// `message` is only parsed if there are no `failure` details.
 pub fn seen(reason: &str, message: Option<&str>, failure: Option<&FailureDetails>) -> String {
     if let Some(message) = message.filter(|_| reason == FAILURE_RATE) {
         return message.to_owned();
@@ -124,7 +125,7 @@ pub fn seen(reason: &str, message: Option<&str>, failure: Option<&FailureDetails
     summary.unwrap_or_else(|| phrase(reason))
 }
 
-/// What a region with the reason `cause` saw.
+/// Summarises the failure reported by a region whose reason is `cause`.
 pub fn seen_by(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> {
     let cause = cause?;
     let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
@@ -136,7 +137,7 @@ pub fn seen_by(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> 
     ))
 }
 
-/// What to do if a monitor cannot be checked because of its agents.
+/// Returns troubleshooting advice for a monitor that its agents can't check.
 pub(super) fn remedy(reason: &str) -> Option<&'static str> {
     Some(match reason {
         "silent" => {
@@ -164,7 +165,7 @@ pub(super) fn remedy(reason: &str) -> Option<&'static str> {
     })
 }
 
-/// A reason in words for people.
+/// Returns a short human-readable label for a reason code.
 pub fn phrase(reason: &str) -> String {
     let ours = match reason {
         "silent" => Some("no agent online"),
@@ -181,6 +182,7 @@ pub fn phrase(reason: &str) -> String {
     if let Some(ours) = ours.or_else(|| agreement::meaning(reason)) {
         return ours.to_owned();
     }
+
     let words = match Reason::parse(reason) {
         Some(Reason::DnsNxdomain) => "the name does not exist",
         Some(Reason::DnsNoAddress) => "the name has no address",

@@ -1,4 +1,5 @@
-//! Repeated maintenance windows: at the same local time, on some days of the week or the month.
+//! Recurring maintenance windows, which repeat at the same local time on given days of the week or
+//! month.
 
 use super::limits::{MONTH_DAYS, REPEATED_LONGEST_MS};
 use super::month_day::MonthDay;
@@ -11,19 +12,20 @@ use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use std::sync::LazyLock;
 
-/// The end of a window that never ends, ms: the last moment of the year 9999.
+/// The end time used for windows that never end: the last instant of the year 9999.
 pub const NEVER: Timestamp = Timestamp::from_millis(253_402_300_799_999);
 
-/// A window begins again within this time, ms: five weeks, and a day for clock changes.
+/// Upper bound on the time until a window's next occurrence: five weeks, plus a day for clock
+/// changes.
 pub const NEXT_WITHIN_MS: TimeDelta = TimeDelta::from_days(36);
 
-/// Part of the program, so that every host knows the same zones.
+/// The time zone database is bundled into the binary, so that all hosts agree on it.
 static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
 
-/// The rule for the name of a time zone.
+/// The validation error for an unknown time zone.
 pub(super) const ZONE_RULE: &str = "must be the name of a time zone, such as Europe/Berlin";
 
-/// The time zone with this name, in any case.
+/// Looks up a time zone by name, ignoring case.
 pub(crate) fn zone(name: &str) -> Option<TimeZone> {
     ZONES.get(name.trim()).ok()
 }
@@ -67,17 +69,18 @@ impl Day {
     }
 }
 
-/// When a maintenance window repeats.
+/// The schedule of a recurring maintenance window.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Repeats {
-    /// The days on which it begins. Empty: every day.
+    /// The weekdays on which the window starts. An empty list means every day.
     pub on: Vec<Day>,
-    /// The days of each month on which it begins, instead of `on`.
+    /// The days of the month on which the window starts, as an alternative to `weekdays`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub monthly: Vec<MonthDay>,
-    /// Such as `Europe/Berlin`. The window keeps its local time when the clocks change.
+    /// A time zone name such as `Europe/Berlin`. The window keeps its local time across daylight
+    /// saving changes.
     pub time_zone: String,
-    /// The first ms at which it is over for good.
+    /// When the window stops recurring (exclusive).
     #[serde(skip, default = "never")]
     pub until: Timestamp,
 }
@@ -87,7 +90,8 @@ fn never() -> Timestamp {
 }
 
 impl Repeats {
-    /// Every rule that it breaks. `first` is its first occurrence.
+    /// Validates the schedule for a window whose first occurrence is `first`, and returns all
+    /// errors.
     pub fn check(&self, first: &Range<Timestamp>) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if zone(&self.time_zone).is_none() {
@@ -113,7 +117,8 @@ impl Repeats {
         problems
     }
 
-    /// Its occurrences that touch `range`, in order and in full. `first` gives the local times.
+    /// Returns the occurrences that overlap `range`, in order and without clipping them. Their
+    /// local start and end times are taken from `first`.
     pub fn times(
         &self,
         first: &Range<Timestamp>,
@@ -122,13 +127,17 @@ impl Repeats {
         self.all(first, range).unwrap_or_default()
     }
 
-    /// The time to store for a window that is created at `now`: its first occurrence that is not
-    /// over. If a clock change moves that one, `asked` stays, because it gives all later local times.
+    /// Returns the time range to store for a window created at `now`, which is its first occurrence
+    /// that hasn't ended.
+    ///
+    /// If a clock change shifts that occurrence, returns `requested` instead, because the stored
+    /// range sets the local time of all later occurrences.
     pub fn first(&self, asked: &Range<Timestamp>, now: Timestamp) -> Option<Range<Timestamp>> {
         let (from, zone) = (now.max(asked.start), zone(&self.time_zone)?);
         let endless = Self { until: NEVER, ..self.clone() };
         let first = endless.times(asked, &(from..from + NEXT_WITHIN_MS)).into_iter().next();
         let first = first.filter(|first| first.start < self.until)?;
+
         let clock = |at: Timestamp| {
             Some(zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).time())
         };
@@ -142,7 +151,7 @@ impl Repeats {
             && (self.monthly.is_empty() || self.monthly.iter().any(|one| one.is(day)))
     }
 
-    /// `None` for what [`Self::check`] refuses.
+    /// Computes the occurrences, or returns `None` for a schedule that [`Self::validate`] rejects.
     fn all(
         &self,
         first: &Range<Timestamp>,
@@ -155,11 +164,13 @@ impl Repeats {
         let absolute = |at: DateTime| {
             Some(Timestamp::from_millis(zone.to_timestamp(at).ok()?.as_millisecond()))
         };
+
         let (begins, ends) = (local(first.start)?, local(first.end)?);
         let lasts = ends.duration_since(begins);
         let over = range.end.min(self.until);
         let last_day = local(over)?.date();
-        // An earlier occurrence may still be active.
+
+        // Search from before the range, because an earlier occurrence may still be active.
         let from = range.start.saturating_sub(REPEATED_LONGEST_MS).max(first.start);
         let mut day = local(from)?.date();
         let mut times = Vec::new();
@@ -167,7 +178,8 @@ impl Repeats {
             if self.begins_on(day) {
                 let mut begin = day.to_datetime(begins.time());
                 if !self.monthly.is_empty() {
-                    // If the clocks skip its start, the whole window moves, so no month is without one.
+                    // If a clock change skips the start time, shift the whole window so that the
+                    // month still has an occurrence.
                     begin = local(absolute(begin)?)?;
                 }
                 let end = absolute(begin.checked_add(lasts).ok()?)?.min(self.until);
@@ -213,7 +225,7 @@ mod tests {
                     .to_string()
             })
             .collect();
-        // 4 o'clock in Berlin, which is an hour later by UTC from 25 October on.
+        // The window starts at 04:00 in Berlin, which is an hour later in UTC from 25 October.
         assert_eq!(
             starts,
             ["2026-10-18T02:00:00Z", "2026-10-25T03:00:00Z", "2026-11-01T03:00:00Z"]

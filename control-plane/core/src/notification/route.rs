@@ -1,14 +1,14 @@
-//! Decides which channels are notified of an incident.
+//! Decides which channels to notify about an incident.
 //!
-//! A notification goes to the monitor's `notify` channels and to the channels of every matching
-//! [`Route`], once each. If there are none, it goes to the default channels.
+//! A notification goes once to each of the monitor's `notify` channels and the channels of every
+//! matching [`Route`]. If there are none, it goes to the default channels.
 //!
-//! Some incidents go only to routes that name their scope or subject ([`Facts::quiet`]): a failure
-//! in fewer regions than the quorum, a distrusted agent, or a region that is offline for a short
-//! time.
+//! Low-priority incidents (see [`IncidentAttributes::is_low_priority`]) only go to routes that
+//! explicitly list their scope or subject. They include failures below the quorum, distrusted
+//! agents and regions that are briefly offline.
 //!
-//! To match on something else, add a field to [`Facts`] and to [`Match`], a [`Mismatch`] that
-//! explains it, and a line to [`Match::mismatches`].
+//! To match on a new attribute, add a field to [`IncidentAttributes`] and [`RouteMatcher`], add a
+//! [`Mismatch`] variant, and check it in [`RouteMatcher::mismatches`].
 
 use super::escalation::{self, EscalationStep};
 use super::hours::{self, Hours};
@@ -22,27 +22,28 @@ use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
-/// What decides which channels are notified of an incident.
+/// The attributes of an incident that determine which channels are notified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Facts {
     pub subject: SubjectKind,
-    /// The subject's name: of a monitor, an agent or a region.
+    /// The name of the monitor, agent or region.
     pub name: String,
     /// The monitor's labels.
     pub labels: Labels,
     pub severity: Severity,
-    /// The incident's verdict. `unknown`: there is no data, or (scope `local`) it fails and only
-    /// regions without data keep it from its quorum.
+    /// The incident's verdict. `unknown` means that there is no data or, with `local` scope, that a
+    /// failure only misses the quorum because some regions have no data.
     pub verdict: Verdict,
     pub scope: Scope,
 }
 
 impl Facts {
-    /// Whether only routes that name its scope or its subject are notified.
+    /// Returns `true` if the incident only goes to routes that explicitly list its scope or
+    /// subject.
     pub fn quiet(&self) -> bool {
         match self.subject {
             SubjectKind::Monitor => self.scope == Scope::Local && self.verdict != Verdict::Unknown,
-            // What has been offline for minutes is `global`.
+            // Agents and regions escalate to `global` scope after several minutes offline.
             SubjectKind::Agent
             | SubjectKind::Region
             | SubjectKind::Database
@@ -59,33 +60,34 @@ impl Facts {
     }
 }
 
-/// Sends matching incidents to channels.
+/// A rule that sends matching incidents to a set of channels.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Route {
     pub name: String,
     #[serde(rename = "match", default)]
     pub matches: Match,
-    /// Names of channels.
+    /// Names of the channels to notify.
     pub channels: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub escalate: Vec<EscalationStep>,
-    /// When it applies. Empty: always.
+    /// The hours during which the route applies. An empty list means always.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hours: Vec<Hours>,
 }
 
-/// Which incidents a route matches. All fields must match.
+/// The conditions that an incident must meet to match a route. All fields must match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Match {
     /// All of these labels must match exactly. The value `*` matches any value.
     pub labels: Labels,
-    /// Empty: every severity.
+    /// The severities to match. An empty list matches every severity.
     pub severity: Vec<Severity>,
-    /// Empty: regional and global. For incidents of agents and regions, every scope.
+    /// The scopes to match. An empty list matches `regional` and `global` for monitors, and every
+    /// scope for agents and regions.
     pub scope: Vec<Scope>,
-    /// Empty: monitors.
+    /// The kinds of subject to match. An empty list matches monitors only.
     pub subject: Vec<SubjectKind>,
 }
 
@@ -105,10 +107,11 @@ pub enum Mismatch {
 }
 
 impl Match {
-    /// Every reason why these facts do not match. Empty if they match.
+    /// Returns every reason why `incident` doesn't match, or an empty list if it matches.
     pub fn mismatches(&self, facts: &Facts) -> Vec<Mismatch> {
         let mut found: Vec<Mismatch> =
             labels::mismatches(&self.labels, &facts.labels).map(Mismatch::from).collect();
+
         let is_asked =
             facts.subject == SubjectKind::Latency && self.subject.contains(&facts.subject);
         if is_asked && found.is_empty() && self.labels != facts.labels {
@@ -117,12 +120,13 @@ impl Match {
         if !self.severity.is_empty() && !self.severity.contains(&facts.severity) {
             found.push(Mismatch::Severity(facts.severity));
         }
+
         let scope = match self.scope.as_slice() {
-            // For incidents that are not about monitors, it is enough to name the subject.
+            // For subjects other than monitors, listing the subject is enough to match every scope.
             [] => facts.subject != SubjectKind::Monitor || !facts.quiet(),
             named => {
-                // If only regions without data keep a failure from its quorum, it counts as
-                // `regional`.
+                // Treat a failure as `regional` if it only misses the quorum because some regions
+                // have no data.
                 let counts = facts.is_unconfirmed() && named.contains(&Scope::Regional);
                 named.contains(&facts.scope) || counts
             }
@@ -130,6 +134,7 @@ impl Match {
         if !scope {
             found.push(Mismatch::Scope(facts.scope));
         }
+
         let subject = match self.subject.as_slice() {
             [] => facts.subject == SubjectKind::Monitor,
             named => named.contains(&facts.subject),
@@ -137,12 +142,13 @@ impl Match {
         if !subject {
             found.push(Mismatch::Subject(facts.subject));
         }
+
         found
     }
 }
 
 impl Route {
-    /// Every rule that it breaks. Whether its channels exist is not checked here.
+    /// Validates the route and returns all errors. Doesn't check that its channels exist.
     pub fn check(&self) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if !is_slug(&self.name) {
@@ -158,17 +164,19 @@ impl Route {
         problems
     }
 
-    /// Since when it has applied without a break. `None`: `now` is outside its hours.
+    /// Returns when the route's current active period started, or `None` if `now` is outside its
+    /// hours.
     pub fn applies_since(&self, now: Timestamp) -> Option<Timestamp> {
         if self.hours.is_empty() { Some(Timestamp::MIN) } else { hours::since(&self.hours, now) }
     }
 
-    /// The next time after `now` at which its hours may begin or end.
+    /// Returns the next time after `now` at which the route may become active or inactive.
     pub fn next_change(&self, now: Timestamp) -> Option<Timestamp> {
         hours::next_change(&self.hours, now)
     }
 
-    /// Every list of channels that it has, with its field.
+    /// Returns each of the route's channel lists, including those of escalation steps, with its
+    /// field path.
     pub fn channel_lists(&self) -> impl Iterator<Item = (String, &[String])> {
         let steps = self.escalate.iter().enumerate();
         let steps =
@@ -177,7 +185,7 @@ impl Route {
     }
 }
 
-/// Every rule that a list of channels breaks.
+/// Validates a list of channel names and returns all errors.
 pub(crate) fn check_channels(names: &[String], field: &str) -> Vec<FieldProblem> {
     if !(1..=ROUTE_CHANNELS).contains(&names.len()) {
         return vec![FieldProblem::new(
@@ -185,6 +193,7 @@ pub(crate) fn check_channels(names: &[String], field: &str) -> Vec<FieldProblem>
             format!("must be 1 to {ROUTE_CHANNELS} channels by name"),
         )];
     }
+
     let wrong = names.iter().enumerate().filter(|(_, name)| !is_slug(name));
     let mut problems =
         wrong.map(|(index, _)| FieldProblem::new(format!("{field}[{index}]"), NAME_RULE)).collect();
@@ -192,7 +201,7 @@ pub(crate) fn check_channels(names: &[String], field: &str) -> Vec<FieldProblem>
     problems
 }
 
-/// Reports items that are in a list twice.
+/// Adds an error to `problems` for each duplicate in `list`.
 pub(super) fn repeated<T: PartialEq>(list: &[T], field: &str, problems: &mut Vec<FieldProblem>) {
     for (index, item) in list.iter().enumerate() {
         if list[..index].contains(item) {
@@ -201,7 +210,7 @@ pub(super) fn repeated<T: PartialEq>(list: &[T], field: &str, problems: &mut Vec
     }
 }
 
-/// The routes that match, in their order.
+/// Returns the routes that match `incident`, preserving their order.
 pub fn matching<'a>(routes: impl IntoIterator<Item = &'a Route>, facts: &Facts) -> Vec<&'a Route> {
     routes.into_iter().filter(|route| route.matches.mismatches(facts).is_empty()).collect()
 }
@@ -210,7 +219,7 @@ pub fn matching<'a>(routes: impl IntoIterator<Item = &'a Route>, facts: &Facts) 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Recipients {
-    /// Channels by name: first those of the monitor, then those of the routes.
+    /// Channel names, with the monitor's own channels before those from routes.
     Channels(Vec<String>),
     /// The organisation's default channels.
     Defaults,
@@ -219,10 +228,10 @@ pub enum Recipients {
     },
 }
 
-/// Why nobody is notified of an incident that only routes can match.
+/// The reason given when a low-priority incident matches no route.
 pub const NO_ROUTE: &str = "no route names it";
 
-/// The channels to notify of an incident with these facts. `notify` are those of its monitor.
+/// Returns the channels to notify about `incident`. `notify` lists the monitor's own channels.
 pub fn recipients<'a>(
     notify: &[String],
     routes: impl IntoIterator<Item = &'a Route>,
@@ -236,6 +245,7 @@ pub fn recipients<'a>(
             names.push(name.clone());
         }
     }
+
     match (names.is_empty(), facts.quiet()) {
         (false, _) => Recipients::Channels(names),
         (true, false) => Recipients::Defaults,

@@ -1,4 +1,4 @@
-//! An invented incident, for previews and for checking templates.
+//! A sample incident, used to preview notifications and validate templates.
 
 use super::{
     ChannelConfig, Circumstances, Content, Link, Notice, NoticeKind, NoticeRegion, NoticeSubject,
@@ -7,21 +7,21 @@ use super::{
 use crate::ids::{DeliveryId, IncidentId};
 use crate::recovery::{EndFacts, EndKind};
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::failure::{Observed};
+use hyperverge_protocol::failure::Observed;
 use serde_json::Value;
 use uuid::Uuid;
 
-/// What one notification would look like.
+/// A preview of one notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Preview {
     pub event: NoticeKind,
     pub title: String,
     pub text: String,
-    /// The JSON that the receiver would get. A mail has none.
+    /// The JSON that the receiver would get, or `None` for email.
     pub body: Option<Value>,
 }
 
-/// The notifications of a channel when an incident begins, widens and ends. `now` in ms.
+/// Previews the notifications that a channel sends when an incident opens, escalates and resolves.
 pub fn previews(
     config: &ChannelConfig,
     templates: &Templates,
@@ -42,7 +42,7 @@ pub fn previews(
     events.into_iter().map(preview).collect()
 }
 
-/// A message about the invented incident.
+/// Returns an outgoing message about the sample incident.
 pub(super) fn outgoing(kind: NoticeKind, now: Timestamp) -> Outgoing {
     let notice = notice(kind, now);
     let circumstances = Circumstances { made_at: now, now, replayed: false, standing: None };
@@ -52,6 +52,7 @@ pub(super) fn outgoing(kind: NoticeKind, now: Timestamp) -> Outgoing {
             |label, path| Link { label, url: format!("https://hyperverge.example/{path}/…") };
         message.actions = vec![action("Acknowledge", "acknowledge"), action("Silence", "silence")];
     }
+
     Outgoing {
         id: DeliveryId::nil(),
         channel_name: String::new(),
@@ -83,6 +84,7 @@ pub(super) fn notice(kind: NoticeKind, now: Timestamp) -> Notice {
         true => "checkout-api is up again after 1m 30s".to_owned(),
         false => format!("checkout-api is down in {failing} of 3 regions"),
     };
+
     Notice {
         kind,
         incident_id: IncidentId::nil(),

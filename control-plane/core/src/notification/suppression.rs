@@ -1,7 +1,8 @@
-//! Silences and maintenance windows, which suppress notifications for a time.
+//! Silences and maintenance windows, which temporarily suppress notifications.
 //!
-//! Checks and incidents continue. At the end, people are notified of what still fails. If people
-//! were notified of the beginning of an incident, they are also notified of its end.
+//! Checks and incidents carry on as normal. When the suppression ends, users are notified of
+//! anything that is still failing. Users who were notified of an incident are always notified of
+//! its resolution too.
 
 use super::labels::{self, ANY, Labels};
 use super::limits::{SUPPRESSION_LONGEST_MS, SUPPRESSION_MONITORS, SUPPRESSION_TEXT_CHARS};
@@ -14,26 +15,26 @@ use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
-/// What is suppressed. Both fields must match, and one of them must be set.
+/// Selects the monitors to suppress. At least one field must be set, and both must match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Matchers {
     /// All of these labels must match exactly. The value `*` matches any value.
     pub labels: Labels,
-    /// One of these monitors must match, by name. `*` is every monitor. Empty: only the labels
-    /// count.
+    /// Names of the monitors to match, or `*` for all monitors. If empty, only `labels` is used.
     pub monitors: Vec<String>,
 }
 
 impl Matchers {
-    /// Whether notifications of an incident with these facts are suppressed. The names are those of
-    /// monitors, so they never match an agent or a region.
+    /// Returns `true` if notifications about `incident` should be suppressed. Entries in `monitors`
+    /// never match an agent or region with the same name.
     pub fn take(&self, facts: &Facts) -> bool {
         (facts.subject == SubjectKind::Monitor || self.monitors.is_empty())
             && self.take_monitor(&facts.name, &facts.labels)
     }
 
-    /// Whether notifications of a monitor with this name and these labels are suppressed.
+    /// Returns `true` if notifications about the monitor with this name and these labels should be
+    /// suppressed.
     pub fn take_monitor(&self, name: &str, labels: &Labels) -> bool {
         let is_named = |one: &String| one == ANY || one == name;
         !self.is_empty()
@@ -41,7 +42,7 @@ impl Matchers {
             && labels::has_labels(labels, &self.labels)
     }
 
-    /// Empty matchers match nothing.
+    /// Returns `true` if neither field is set, in which case nothing matches.
     pub fn is_empty(&self) -> bool {
         self.labels.is_empty() && self.monitors.is_empty()
     }
@@ -53,6 +54,7 @@ impl Matchers {
             problems.push(FieldProblem::new("matchers.monitors", rule));
             return;
         }
+
         for (index, name) in self.monitors.iter().enumerate() {
             if name != ANY && !is_slug(name) {
                 let field = format!("matchers.monitors[{index}]");
@@ -68,23 +70,25 @@ impl Matchers {
 pub struct Suppression {
     pub id: SuppressionId,
     pub kind: SuppressionKind,
-    /// The comment of a silence, the name of a maintenance window.
+    /// The silence's comment, or the maintenance window's name.
     pub text: String,
     pub matchers: Matchers,
-    /// It also covers this incident of any subject, and the group that the incident leads.
+    /// An incident to suppress regardless of `matchers` or its subject, together with any group
+    /// that it leads.
     pub incident_id: Option<IncidentId>,
     pub starts_at: Timestamp,
-    /// The first ms at which it is over.
+    /// When the suppression ends (exclusive).
     pub ends_at: Timestamp,
 }
 
 impl Suppression {
-    /// Every rule that it breaks at `now`.
+    /// Validates the suppression as of `now`, and returns all errors.
     pub fn check(&self, now: Timestamp) -> Vec<FieldProblem> {
         let field = match self.kind {
             SuppressionKind::Silence => "comment",
             SuppressionKind::Maintenance => "name",
         };
+
         let mut problems: Vec<FieldProblem> =
             line_problem(field, &self.text, SUPPRESSION_TEXT_CHARS).into_iter().collect();
         self.matchers.check(&mut problems);
@@ -118,7 +122,7 @@ fn check_times(
     problems.push(FieldProblem::new("ends_at", rule));
 }
 
-/// Refuses a text that is blank, longer than `most` characters, or more than one line.
+/// Returns an error if `text` is blank, spans several lines or is longer than `max_chars`.
 pub fn line_problem(field: &str, text: &str, most: usize) -> Option<FieldProblem> {
     let fits = (1..=most).contains(&text.chars().count())
         && !text.chars().any(char::is_control)
@@ -129,7 +133,7 @@ pub fn line_problem(field: &str, text: &str, most: usize) -> Option<FieldProblem
     })
 }
 
-/// The kind of a suppression.
+/// Whether a suppression is a silence or a maintenance window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SuppressionKind {
     Silence,
@@ -137,19 +141,19 @@ pub enum SuppressionKind {
 }
 words!(SuppressionKind, "kind of hold", Silence = "silence", Maintenance = "maintenance");
 
-/// The suppression that matches an incident.
+/// A suppression that currently applies to an incident.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ActiveSuppression {
-    /// When the notification is checked again.
+    /// When the suppression ends and the notification should be reconsidered.
     pub until: Timestamp,
     pub kind: SuppressionKind,
     pub id: SuppressionId,
-    /// A window's name, a silence's comment.
+    /// The maintenance window's name, or the silence's comment.
     pub name: String,
 }
 
-/// The suppression that matches an incident with these facts at `now`. Of several, the one that
-/// ends last.
+/// Returns the suppression that applies to `incident` at `now`. If several apply, returns the one
+/// that ends last.
 pub fn matching_suppression(
     suppressions: &[Suppression],
     facts: &Facts,
@@ -158,7 +162,8 @@ pub fn matching_suppression(
     incident_suppression(suppressions, facts, &[], now)
 }
 
-/// The same for an incident that exists. `ids` are its own, and that of its group's lead.
+/// Like `matching_suppression`, but also considers suppressions that target a specific incident.
+/// `ids` contains the IDs of the incident and its group's lead.
 pub fn incident_suppression(
     suppressions: &[Suppression],
     facts: &Facts,
@@ -169,7 +174,8 @@ pub fn incident_suppression(
     let matching = active.filter(|one| {
         one.incident_id.is_some_and(|id| ids.contains(&id)) || one.matchers.take(facts)
     });
-    // Compares all fields, so that the order of rows makes no difference.
+
+    // `max` compares every field, so the result doesn't depend on the order of `suppressions`.
     matching
         .map(|one| ActiveSuppression {
             until: one.ends_at,

@@ -1,9 +1,8 @@
-//! Fills what users write themselves: a title, a text or JSON, with placeholders such as
-//! `{{headline}}`.
+//! Renders user-defined title, text and JSON templates with placeholders such as `{{headline}}`.
 //!
-//! A placeholder is a name, never code. Its value is inserted as text, so that it cannot change the
-//! sentence or the JSON around it. If a JSON text is nothing but a placeholder, the value keeps its
-//! type.
+//! Placeholders are plain names, not expressions. Values are inserted as literal text, so they
+//! can't alter the surrounding text or JSON. A JSON string that consists of a single placeholder
+//! takes on the type of its value.
 
 use super::channels::{lists, summary, webhook_data};
 use super::headline::{extent, lasted};
@@ -16,11 +15,11 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// A channel's own title and text.
+/// Custom templates for a channel's message title and text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Templates {
-    /// One line.
+    /// Template for the single-line title.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -32,7 +31,7 @@ impl Templates {
         *self == Self::default()
     }
 
-    /// Every rule that they break.
+    /// Validates both templates and returns all errors.
     pub fn check(&self) -> Vec<FieldProblem> {
         let known = known();
         let check = |field: &str, template: &Option<String>| {
@@ -43,22 +42,26 @@ impl Templates {
             };
             Some(FieldProblem::new(format!("templates.{field}"), rule))
         };
+
         [("title", &self.title), ("text", &self.text)]
             .into_iter()
             .filter_map(|(field, template)| check(field, template))
             .collect()
     }
 
-    /// Replaces the usual words. A template that gives an empty text changes nothing.
+    /// Replaces the message's default title and text. Templates that render to an empty string are
+    /// ignored.
     pub fn apply(&self, outgoing: &mut Outgoing) {
         if self.is_empty() || matches!(outgoing.content, Content::Test { .. }) {
             return;
         }
+
         let values = values(outgoing);
         let written = |template: &Option<String>| {
             let text = filled(template.as_ref()?, &values).ok()?;
             Some(text.trim().to_owned()).filter(|text| !text.is_empty())
         };
+
         let message = &mut outgoing.message;
         if let Some(title) = written(&self.title) {
             message.headline = clean(&title);
@@ -72,7 +75,8 @@ impl Templates {
     }
 }
 
-/// The values of placeholders: the `data` of a webhook, and some of it in words.
+/// Returns the value of every placeholder: the webhook's `data` fields, plus some human-readable
+/// variants.
 pub(super) fn values(outgoing: &Outgoing) -> Value {
     let (notice, mut values) = match &outgoing.content {
         Content::Notice(notice, _) => ((**notice).clone(), webhook_data(outgoing)),
@@ -85,6 +89,7 @@ pub(super) fn values(outgoing: &Outgoing) -> Value {
             return values;
         }
     };
+
     let (since, until) = span(&notice);
     let words = &outgoing.message;
     values["event"] = json!(notice.kind);
@@ -97,23 +102,24 @@ pub(super) fn values(outgoing: &Outgoing) -> Value {
     values
 }
 
-/// Names of regions that see it fail.
+/// Returns a comma-separated list of the regions that aren't up.
 fn failing(notice: &Notice) -> String {
     let failing = notice.regions.iter().filter(|region| region.state != "up");
     failing.map(|region| region.region.as_str()).collect::<Vec<_>>().join(", ")
 }
 
-/// A value for every placeholder that exists.
+/// Returns a sample value for every supported placeholder.
 fn known() -> Value {
     values(&sample::outgoing(NoticeKind::Resolved, Timestamp::UNIX_EPOCH))
 }
 
-/// Why `template` is not valid JSON with placeholders. `None` if it is.
+/// Validates a JSON template, returning an error message if it is invalid.
 pub(super) fn check_json(template: &str) -> Option<String> {
     let json: Value = match serde_json::from_str(template) {
         Ok(json) => json,
         Err(error) => return Some(format!("must be JSON: {error}")),
     };
+
     let known = known();
     let mut problem = None;
     each_text(json, &mut |text| {
@@ -126,7 +132,7 @@ pub(super) fn check_json(template: &str) -> Option<String> {
     problem
 }
 
-/// The JSON with its placeholders filled. One that this version does not know becomes null.
+/// Renders a JSON template. Placeholders that this version doesn't recognise become `null`.
 pub(super) fn filled_json(template: &str, values: &Value) -> Value {
     let json = serde_json::from_str(template).unwrap_or_default();
     each_text(json, &mut |text| filled_value(text, values).unwrap_or_default())
@@ -151,7 +157,7 @@ fn filled_value(template: &str, values: &Value) -> Result<Value, String> {
     }
 }
 
-/// The text with its placeholders filled, or the rule that it breaks.
+/// Renders a text template, or returns a validation message if the template is invalid.
 fn filled(template: &str, values: &Value) -> Result<String, String> {
     let mut text = String::with_capacity(template.len());
     let mut rest = template;
@@ -161,7 +167,7 @@ fn filled(template: &str, values: &Value) -> Result<String, String> {
         text.push_str(before);
         match find(name, values)? {
             Value::Null => {}
-            // It was composed here from clean lines.
+            // `details` is built from lines that are already sanitised, so keep its line breaks.
             Value::String(value) if name.trim() == "details" => text.push_str(value),
             Value::String(value) => text.push_str(&clean(value)),
             list @ (Value::Array(_) | Value::Object(_)) => text.push_str(&clean(&list.to_string())),
@@ -169,18 +175,20 @@ fn filled(template: &str, values: &Value) -> Result<String, String> {
         }
         rest = after;
     }
+
     text.push_str(rest);
     Ok(text)
 }
 
-/// The value of a placeholder such as `subject.name`.
+/// Looks up the value of a dotted placeholder such as `subject.name`.
 fn find<'a>(name: &str, values: &'a Value) -> Result<&'a Value, String> {
     static ABSENT: Value = Value::Null;
     let name = name.trim();
     let mut place = values;
     for part in name.split('.') {
         place = match place {
-            // `group` may be null, and each monitor has its own labels.
+            // Missing values aren't errors here, because `group` may be null and labels differ
+            // between monitors.
             Value::Null => return Ok(&ABSENT),
             Value::Object(fields) if name.starts_with("labels.") && !fields.contains_key(part) => {
                 return Ok(&ABSENT);

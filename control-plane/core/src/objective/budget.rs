@@ -1,4 +1,4 @@
-//! The error budget: how much bad time an objective allows.
+//! Error budgets: the amount of downtime that an SLO allows.
 
 use super::Target;
 use crate::time::{TimeDelta, Timestamp};
@@ -6,10 +6,10 @@ use crate::uptime::{State, TimeSpent, Timeline};
 use crate::words::words;
 use std::ops::Range;
 
-/// Steps of a curve.
+/// Number of intervals in a burn-down curve.
 const STEPS: i64 = 60;
 
-/// Whether an objective is met.
+/// Whether an SLO is being met.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ObjectiveStatus {
     Met,
@@ -17,7 +17,7 @@ pub enum ObjectiveStatus {
     Unknown,
 }
 words!(
-    /// `met` while the bad time is within the budget. `unknown` if no time has counted, and instead of `met` while there is no data now.
+    /// `met` while downtime is within the error budget. `unknown` if no time has been measured, or if the SLO would be met but currently has no data.
     ObjectiveStatus,
     "status",
     Met = "met",
@@ -25,12 +25,13 @@ words!(
     Unknown = "unknown"
 );
 
-/// The budget of a window.
+/// An SLO's error budget for one time window.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Budget {
-    /// `down` is the bad time.
+    /// Time spent in each state. `down` is the time charged against the budget.
     pub time: TimeSpent,
-    /// Time without data earns no budget. The rest of a month does.
+    /// Total allowed downtime. Periods without data add nothing to it, but the remainder of a
+    /// calendar month does.
     pub allowed_ms: f64,
 }
 
@@ -49,14 +50,16 @@ impl Budget {
     }
 
     pub fn status(&self) -> ObjectiveStatus {
-        match self.time.down.as_millis() as f64 <= self.allowed_ms {
-            _ if self.time.known() == TimeDelta::ZERO => ObjectiveStatus::Unknown,
-            true => ObjectiveStatus::Met,
-            false => ObjectiveStatus::Missed,
+        if self.time.known() == TimeDelta::ZERO {
+            ObjectiveStatus::Unknown
+        } else if self.time.down.as_millis() as f64 <= self.allowed_ms {
+            ObjectiveStatus::Met
+        } else {
+            ObjectiveStatus::Missed
         }
     }
 
-    /// The status of a window that goes on. `met` needs data at this moment.
+    /// Returns the status of an ongoing window, which is only `met` if there is currently data.
     pub fn present_status(&self, present: State) -> ObjectiveStatus {
         match (self.status(), present) {
             (ObjectiveStatus::Met, State::Unchecked | State::Unknown | State::Unresolved) => {
@@ -66,12 +69,14 @@ impl Budget {
         }
     }
 
-    /// The share that is left, rounded down. It is below 0 if the objective is missed.
+    /// Returns the fraction of the budget that remains, rounded down. This is negative if the SLO
+    /// is missed.
     pub fn left(&self) -> Option<f64> {
         self.left_after(self.time)
     }
 
-    /// The share that was left at evenly spaced moments, from the first to the last one of `range`.
+    /// Returns the remaining fraction of the budget at evenly spaced times across `range`,
+    /// including both ends.
     pub fn curve(&self, timeline: &Timeline, range: &Range<Timestamp>) -> Vec<Option<f64>> {
         let moments =
             (0..=STEPS).map(|step| range.start + (range.end - range.start) * step / STEPS);

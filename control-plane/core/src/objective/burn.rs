@@ -1,7 +1,8 @@
-//! Decides whether a budget is used too fast.
+//! Multi-window burn rate alerts for error budgets.
 //!
-//! At a burn rate of 1, the budget lasts exactly for the window. The rules are the usual ones for
-//! 30 days: 2 % of the budget in an hour, 5 % in 6 hours, and 10 % in one day or in three.
+//! At a burn rate of 1, the budget lasts exactly as long as the SLO's window. The rules are the
+//! standard thresholds for a 30-day window: 2% of the budget in 1 hour, 5% in 6 hours, and 10% in 1
+//! or 3 days.
 
 use super::Target;
 use crate::severity::Severity;
@@ -10,12 +11,13 @@ use crate::time_text::elapsed;
 use crate::uptime::{State, Timeline};
 
 const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
-/// How far back the rules look, ms.
+/// The longest window used by any burn rate rule.
 pub const LOOK_BACK_MS: TimeDelta = TimeDelta::from_hours(72);
-/// Fewer scattered slow checks in a rule's window are chance, and wake nobody.
+/// Isolated slow checks are treated as noise, and don't alert, unless a rule's window contains at
+/// least this many.
 const SCATTERED_CHECKS: usize = 10;
 
-/// A burn rate that is too high for this long.
+/// A rule that fires when the burn rate over a window exceeds a threshold.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct BurnRule {
     pub window_ms: TimeDelta,
@@ -24,7 +26,8 @@ pub struct BurnRule {
 }
 
 impl BurnRule {
-    /// This window must agree, so that an alert ends soon after its cause.
+    /// Returns the short window, which must also exceed the threshold so that the alert clears soon
+    /// after the problem ends.
     fn short_window_ms(self) -> TimeDelta {
         self.window_ms / 12
     }
@@ -35,7 +38,7 @@ impl BurnRule {
     }
 }
 
-/// The most urgent one comes first.
+/// The burn rate rules, most urgent first.
 pub const RULES: [BurnRule; 4] = [
     BurnRule { window_ms: HOUR_MS, rate: 14.4, severity: Severity::Critical },
     BurnRule { window_ms: TimeDelta::from_hours(6), rate: 6.0, severity: Severity::Critical },
@@ -43,9 +46,10 @@ pub const RULES: [BurnRule; 4] = [
     BurnRule { window_ms: LOOK_BACK_MS, rate: 1.0, severity: Severity::Warning },
 ];
 
-/// The burn rate of the last `window_ms`. `None` without data.
+/// Returns the burn rate over the window that ends at `now`, or `None` if there is no data.
 ///
-/// It divides by the whole window, so that the first minutes of a monitor give no huge rate.
+/// The rate is relative to the whole window, so that a new monitor's first few minutes can't
+/// produce a huge value.
 pub fn rate(
     timeline: &Timeline,
     target: Target,
@@ -57,22 +61,23 @@ pub fn rate(
         .then(|| time.down.as_millis() as f64 / target.allowed(window_ms))
 }
 
-/// The recent past of an objective's monitors. `Degraded` is the time of scattered slow checks.
+/// The recent history of an SLO's monitors. In these timelines, `Degraded` marks isolated slow
+/// checks.
 #[derive(Debug, Clone, Default)]
 pub struct RecentPast {
     pub all: Timeline,
-    /// The same without the outages that people were notified of.
+    /// The timeline excluding outages that users were already notified of.
     pub unnotified: Timeline,
-    /// Those outages, as `Down`.
+    /// The outages that users were notified of, marked as `Down`.
     pub notified: Timeline,
 }
 
-/// A rule that is broken.
+/// A burn rate rule that is firing.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Burn {
     pub rule: BurnRule,
     pub rate: f64,
-    /// The bad time within the rule's window, and its start.
+    /// Total downtime within the rule's window, which started at `since`.
     pub bad_ms: TimeDelta,
     pub since: Timestamp,
 }
@@ -92,19 +97,22 @@ impl RecentPast {
         time.down + time.degraded > TimeDelta::ZERO
     }
 
-    /// The most urgent rule that is broken.
+    /// Returns the most urgent burn rate rule that is firing, if any.
     pub fn burn(&self, target: Target, now: Timestamp) -> Option<Burn> {
         RULES.into_iter().find_map(|rule| {
             let window = now - rule.window_ms..now;
-            // A known outage wakes nobody twice. That outages repeat is worth a warning.
+            // Don't page users again for an outage that they already know about, but do warn them
+            // if outages keep recurring.
             let repeats = self.notified.outages(window.clone()).nth(1).is_some();
             let counts_all = repeats && rule.severity == Severity::Warning;
             let timeline = if counts_all { &self.all } else { &self.unnotified };
+
             let mut scattered = timeline.spans(window.clone()).filter(|it| it.1 == State::Degraded);
             let timeline = &match scattered.nth(SCATTERED_CHECKS - 1) {
                 Some(_) => timeline.replaced(State::Degraded, State::Down),
                 None => timeline.clone(),
             };
+
             let too_high = |ms| rate(timeline, target, ms, now).filter(|it| *it > rule.rate);
             let rate = too_high(rule.short_window_ms()).and(too_high(rule.window_ms))?;
             let since = timeline.outages(window.clone()).next()?.start;

@@ -1,4 +1,4 @@
-//! The condition of an objective: whether its budget is used too fast.
+//! Incidents for SLOs whose error budget is burning too fast.
 
 use super::burn::Burn;
 use super::{Budget, ObjectivePast, ObjectiveSpec};
@@ -12,11 +12,12 @@ use crate::time_text::elapsed;
 use crate::uptime::State;
 use std::collections::BTreeSet;
 
-/// The cause of such an incident.
+/// The cause recorded for burn rate incidents.
 pub const CAUSE: &str = "budget_burn";
 const REASON: &str = "burn rates count the time that was bad by the quorum";
 
-/// The condition of an objective. `spared`: the channels that know all of its bad time as outages.
+/// Returns an SLO's condition. `exempt_channels` have already been notified of all of its downtime
+/// as outages.
 pub fn condition(
     (spec, budget): (&ObjectiveSpec, &Budget),
     (past, spared): (&ObjectivePast, &BTreeSet<ChannelId>),
@@ -33,11 +34,13 @@ pub fn condition(
     if past.recent.all.at(now - TimeDelta::MILLISECOND) == State::Unchecked {
         return closing("has no monitor that is checked").because(Ending::Unobserved);
     }
+
     if let Some(burn) = past.recent.burn(spec.target, now) {
         let mut failure = failure(spec, budget, &burn);
         failure.details.spared.clone_from(spared);
         return failure.into();
     }
+
     let Some(open) = open.filter(|_| past.unsuppressed.burn(spec.target, now).is_none()) else {
         return Condition::Unseen;
     };
@@ -49,6 +52,7 @@ pub fn condition(
         return closing("no longer checks a monitor that used its error budget")
             .because(Ending::Unobserved);
     }
+
     let good_at = (past.unsuppressed.all.at(now - TimeDelta::MILLISECOND) == State::Up)
         .then_some(now - TimeDelta::MILLISECOND);
     closing(&format!("has stopped using its error budget too fast. {}", rest(budget))).if_proven(
@@ -56,7 +60,7 @@ pub fn condition(
     )
 }
 
-/// The condition of an objective that does not exist any more.
+/// Returns the condition for an SLO that has been deleted.
 pub fn deleted(name: &str, open: Option<&Open>) -> Condition {
     closing(name, open, "was deleted").because(Ending::Deleted)
 }

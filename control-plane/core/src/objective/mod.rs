@@ -1,12 +1,13 @@
-//! Objectives: the share of time in which monitors must be up, or fast.
+//! Service level objectives (SLOs): the percentage of time for which monitors must be up or fast
+//! enough.
 //!
-//! | file | decides |
+//! | File | Responsibility |
 //! |---|---|
-//! | `slow.rs` | when a monitor was slow by its quorum |
-//! | `past.rs` | which time is bad for all monitors together |
-//! | `budget.rs` | how much bad time is allowed, and how much of it is left |
-//! | `burn.rs` | whether the budget is used too fast |
-//! | `incident.rs` | when people are notified of that |
+//! | `slow.rs` | Finds when a quorum of a monitor's regions was slow |
+//! | `history.rs` | Combines the downtime of all of an SLO's monitors |
+//! | `budget.rs` | Calculates the total and remaining error budget |
+//! | `burn.rs` | Detects when the budget is burning too fast |
+//! | `incident.rs` | Opens and resolves burn rate incidents |
 
 mod budget;
 pub mod burn;
@@ -35,44 +36,48 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// No check takes longer.
+/// Maximum latency threshold, which is the longest that any check can take.
 const LONGEST_LATENCY: Span = Span::from_secs(60);
 
-/// An objective. A moment is bad if one of its monitors is down, or slower than `latency`.
+/// A service level objective (SLO). Time counts against its error budget whenever any of its
+/// monitors is down or slower than `latency`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = NewObjective))]
 #[serde(deny_unknown_fields)]
 pub struct ObjectiveSpec {
-    /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
+    /// A name of up to 63 letters, digits and hyphens. Must be unique within the organisation.
     #[serde(deserialize_with = "slugs")]
     pub name: String,
-    /// Its name in reports for customers.
+    /// The display name used in customer-facing reports.
     #[serde(default, deserialize_with = "trimmed")]
     pub title: Option<String>,
-    /// The names of its monitors. Set this, `labels`, or both.
+    /// Names of the monitors that the SLO covers. Set this field, `labels`, or both.
     #[serde(default, deserialize_with = "slugs")]
     pub monitors: Vec<String>,
-    /// A monitor counts while it has all of these labels. The value `*` matches any value.
+    /// Includes each monitor for as long as it has all of these labels. The value `*` matches any
+    /// value.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = std::collections::BTreeMap<String, String>))]
     pub labels: Labels,
     pub target: Target,
-    /// The longest duration of a good check. Without it, the objective is about availability.
+    /// The maximum acceptable response time. If omitted, the SLO only measures availability.
     pub latency: Option<Span>,
-    /// `month` for the calendar month, or the length of a rolling window. The default is `30d`.
+    /// Either `month` for the calendar month, or the length of a rolling window. Defaults to `30d`.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub window: Window,
-    /// The time zone of the calendar month. The default is UTC.
+    /// The time zone that defines the calendar month. Defaults to UTC.
     #[serde(default, deserialize_with = "trimmed")]
     pub time_zone: Option<String>,
-    /// `true` counts the time in maintenance windows like any other.
+    /// Whether time during maintenance windows counts towards the SLO.
     #[serde(default)]
     pub count_maintenance: bool,
-    /// Whether an incident opens when the budget is used too fast. The default is `true`.
+    /// Whether to open an incident when the error budget is being used too quickly. Defaults to
+    /// `true`.
     #[serde(default = "enabled")]
     pub alerts: bool,
-    /// The channels to notify. Without any, and without a route, the default channels.
+    /// The channels to notify. If this is empty and no route matches, the default channels are
+    /// notified.
     #[serde(default, deserialize_with = "slugs")]
     pub notify: Vec<String>,
 }
@@ -86,12 +91,13 @@ impl ObjectiveSpec {
         Selection { monitors: &self.monitors, labels: &self.labels }
     }
 
-    /// Its window at `now`. That of a month ends in the future.
+    /// Returns the SLO's time window at `now`. A calendar month extends into the future.
     pub fn range(&self, now: Timestamp) -> Range<Timestamp> {
         self.window.range(&Calendar::new(self.time_zone.as_deref()), now)
     }
 
-    /// Every rule that it breaks. Whether its monitors and channels exist is not checked here.
+    /// Validates the spec and returns all errors. Doesn't check that its monitors and channels
+    /// exist.
     pub fn check(&self) -> Vec<FieldProblem> {
         let mut problems = self.selection().check_required();
         problems.extend((!is_slug(&self.name)).then(|| FieldProblem::new("name", NAME_RULE)));

@@ -1,4 +1,4 @@
-//! Joins the pasts of an objective's monitors. The worst one counts at each moment.
+//! Merges the histories of an SLO's monitors, taking the worst state at each point in time.
 
 use super::ObjectiveSpec;
 use super::burn::RecentPast;
@@ -6,52 +6,57 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorPast, OutageIncident, State, Timeline};
 use std::ops::Range;
 
-/// A monitor has recovered when it has been good for the shortest window of a burn rate, ms.
+/// How long a monitor must be healthy to count as recovered. Equal to the shortest burn rate
+/// window.
 const RECOVERED_MS: TimeDelta = TimeDelta::from_mins(5);
 
-/// The past of one monitor of an objective.
+/// The history of one of an SLO's monitors.
 #[derive(Debug, Clone, Default)]
 pub struct MemberPast {
     pub past: MonitorPast,
-    /// Its slow times, if the objective is about latency (`slow.rs`).
+    /// The periods in which the monitor was slow, for latency SLOs (see `slow.rs`).
     pub slow: Option<Timeline>,
-    /// When the objective selected it.
+    /// The periods in which the SLO included this monitor.
     pub selected: Vec<Range<Timestamp>>,
-    /// Its recent silences and maintenance windows.
+    /// Recent periods in which the monitor was silenced or under maintenance.
     pub suppressed: Vec<Range<Timestamp>>,
-    /// Its recent outages.
+    /// The monitor's recent outages.
     pub incidents: Vec<OutageIncident>,
 }
 
-/// The past of an objective. `Down` is its bad time.
+/// An SLO's history. In these timelines, `Down` marks time charged against the error budget.
 #[derive(Debug, Clone, Default)]
 pub struct ObjectivePast {
     pub corrected: Timeline,
     pub measured: Timeline,
-    /// What can cause an alert: no time in a silence or a maintenance window.
+    /// The history used to raise alerts, which excludes silences and maintenance windows.
     pub recent: RecentPast,
-    /// What can end an alert: a silence or a maintenance window hides no failure that goes on.
+    /// The history used to resolve alerts, in which silences and maintenance windows don't hide an
+    /// ongoing failure.
     pub unsuppressed: RecentPast,
-    /// A monitor is down, and the channels know that or are about to.
+    /// Whether a monitor is down and the channels have been, or are about to be, notified of that.
     pub has_open_outage: bool,
-    /// When it last lost a monitor that was bad: by a pause, a deletion or another label.
+    /// When a failing monitor last left the SLO by being paused, deleted or relabelled.
     pub lost_failure_at: Option<Timestamp>,
-    /// The monitors that it selects at the end, and those of them without data.
+    /// Number of monitors that the SLO includes at the end of the period.
     pub monitors: usize,
     pub monitors_without_data: usize,
 }
 
 impl ObjectivePast {
-    /// The past that one monitor gives, up to `end`.
+    /// Computes one monitor's contribution to the SLO's history, up to `end`.
     pub fn of(spec: &ObjectiveSpec, member: MemberPast, end: Timestamp) -> Self {
         let MemberPast { mut past, slow, selected, suppressed, incidents } = member;
         if spec.count_maintenance {
             past.maintenance.clear();
         }
         past.record = judged(&past.record, slow.as_ref());
+
         let notified = incidents.iter().filter(|it| it.is_notified).map(|it| it.time.clone());
         let notified = Vec::from_iter(notified);
-        // Corrected time needs no alert. `Unknown` lets the other monitors decide.
+
+        // Manually corrected periods shouldn't alert. Mark them as `Unknown`, so that the other
+        // monitors decide the state.
         let corrections = Vec::from_iter(past.corrections.iter().map(|it| it.time.clone()));
         let record = past.record.covered(&corrections, State::Unknown).within(&selected);
         let without = |hidden: &[Range<Timestamp>]| {
@@ -63,6 +68,7 @@ impl ObjectivePast {
             }
         };
         let recent = without(&suppressed);
+
         let is_now = |times: &[Range<Timestamp>]| {
             times.iter().any(|time| time.contains(&(end - TimeDelta::MILLISECOND)))
         };
@@ -73,6 +79,7 @@ impl ObjectivePast {
         );
         let [corrected, measured] = [past.corrected(), past.measured()]
             .map(|it| it.replaced(State::Degraded, State::Down).within(&selected));
+
         Self {
             corrected,
             measured,
@@ -87,12 +94,12 @@ impl ObjectivePast {
         }
     }
 
-    /// Whether it is news for the channels in question.
+    /// Returns `true` if the SLO should alert the channels for which this history was computed.
     pub fn alerts(&self, spec: &ObjectiveSpec, now: Timestamp) -> bool {
         !self.has_open_outage && self.recent.burn(spec.target, now).is_some()
     }
 
-    /// The past that several give together.
+    /// Merges several histories, taking the worst state at each point in time.
     pub fn worst(parts: &[Self]) -> Self {
         Self {
             corrected: Timeline::worst(parts.iter().map(|it| &it.corrected)),
@@ -107,7 +114,7 @@ impl ObjectivePast {
     }
 }
 
-/// When the record ended, if it has not been good for long by then.
+/// Returns when the monitor stopped being checked, if it hadn't recovered by then.
 fn lost_failure_at(record: &Timeline, end: Timestamp) -> Option<Timestamp> {
     let (unchecked, _) = record
         .spans(end - TimeDelta::MILLISECOND..end)
@@ -116,8 +123,8 @@ fn lost_failure_at(record: &Timeline, end: Timestamp) -> Option<Timestamp> {
     last.any(|(_, state)| state > State::Up).then_some(unchecked.start)
 }
 
-/// The record as an objective sees it. `Degraded` is the time of scattered slow checks, and time
-/// without durations is unknown.
+/// Converts a verdict history to SLO states. `Degraded` marks isolated slow checks, and periods
+/// without response times are unknown.
 fn judged(record: &Timeline, slow: Option<&Timeline>) -> Timeline {
     let record = record.replaced(State::Degraded, State::Up);
     let Some(slow) = slow else { return record };

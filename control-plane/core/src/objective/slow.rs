@@ -1,7 +1,7 @@
-//! Finds the times in which a monitor was slow, by the thresholds and the quorum of its policy.
+//! Finds the periods in which a monitor was slow, using its policy's thresholds and quorum.
 //!
-//! In the timelines of this file, `Down` is a streak of slow checks, and `Degraded` is the time of
-//! scattered ones.
+//! In this module's timelines, `Down` marks a streak of slow checks and `Degraded` marks isolated
+//! slow checks.
 
 use crate::correlation::Thresholds;
 use crate::latency::Timing;
@@ -11,14 +11,15 @@ use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use std::cmp::Reverse;
 use std::ops::Range;
 
-/// A streak is followed at most this far beyond the ends of a day, ms.
+/// Maximum distance beyond either end of a day over which a streak is followed.
 const LONGEST_MARGIN_MS: TimeDelta = TimeDelta::from_days(7);
-/// The regions' shares of scattered slow checks are compared within blocks of this length, ms.
+/// Length of the blocks within which regions are ranked by their isolated slow checks.
 const BLOCK_MS: TimeDelta = TimeDelta::from_hours(6);
-/// A streak of this many checks is not scattered. It counts only while a quorum has one.
+/// A streak of at least this many slow checks isn't treated as isolated, and only counts while a
+/// quorum of regions is slow.
 const LASTING_CHECKS: i64 = 8;
 
-/// The policy of a monitor, from a time on.
+/// The policy settings that a monitor had from a given time onwards.
 #[derive(Debug, Clone, Copy)]
 pub struct SlowPolicy {
     since: Timestamp,
@@ -33,13 +34,14 @@ impl SlowPolicy {
         Self { since, interval_ms, thresholds: Thresholds::of(spec), quorum: spec.policy.quorum }
     }
 
-    /// A single slow check is no streak, even for a monitor that a single failure takes down.
+    /// Returns how many slow checks make a streak. This is at least two, even if a single failure
+    /// takes the monitor down.
     fn streak(&self) -> usize {
         self.thresholds.fail_after.max(2) as usize
     }
 }
 
-/// When checks count as slow.
+/// Classifies a monitor's checks against an SLO's latency threshold.
 #[derive(Debug)]
 pub struct SlowRule {
     limit_us: Micros,
@@ -47,26 +49,30 @@ pub struct SlowRule {
 }
 
 impl SlowRule {
-    /// `policies` are in order. Returns `None` without any.
+    /// Creates a rule from `policies` in chronological order. Returns `None` if the list is empty.
     pub fn new(limit_ms: TimeDelta, policies: Vec<SlowPolicy>) -> Option<Self> {
         (!policies.is_empty()).then_some(Self { limit_us: limit_ms.to_micros(), policies })
     }
 
-    /// How far the checks that decide about a moment can be from it, ms.
+    /// Returns how far before or after a point in time a check can affect the state at that time.
     pub fn margin_ms(&self) -> TimeDelta {
         let margin =
             |it: &SlowPolicy| it.thresholds.stale_after_ms.saturating_mul(it.streak() as i64);
         self.policies.iter().map(margin).max().unwrap_or(TimeDelta::ZERO).min(LONGEST_MARGIN_MS)
     }
 
-    /// A region is slow from a slow check to the next fast one. A failed check
-    /// neither adds to a streak nor ends it, because the record judges failures.
+    /// Builds one region's timeline, in which a slow period lasts from a slow check until the next
+    /// fast check.
+    ///
+    /// Failed checks neither extend nor end a streak, because the verdict history already accounts
+    /// for them.
     pub fn region(&self, checks: &[Timing], now: Timestamp) -> Timeline {
         let is_fresh = |check: &Timing, at: Timestamp| {
             at - check.due_at <= self.policy(check.due_at).thresholds.stale_after_ms
         };
         let is_slow = |check: &&Timing| check.duration_us.is_some_and(|us| us > self.limit_us);
         let is_fast = |check: &Timing| check.duration_us.is_some_and(|us| us <= self.limit_us);
+
         let mut changes = Vec::new();
         for run in checks.chunk_by(|check, next| is_fresh(check, next.due_at)) {
             for streak in run.chunk_by(|_, next| !is_fast(next)) {
@@ -74,12 +80,14 @@ impl SlowRule {
                 let slow = || streak.iter().filter(is_slow);
                 let state = |first: &Timing| match slow().count() {
                     count if count >= self.policy(first.due_at).streak() => State::Down,
-                    // The first check has to look up the name and connect, so it is often slow.
+                    // Ignore a slow first check, because it includes the DNS lookup and connection
+                    // setup.
                     _ if first.due_at == run[0].due_at => State::Up,
                     _ => State::Degraded,
                 };
                 changes.extend(slow().next().map(|first| (first.due_at, state(first))));
             }
+
             if let Some(last) = run.last().filter(|last| !is_fresh(last, now)) {
                 let policy = self.policy(last.due_at);
                 let lasts_ms = policy.interval_ms.min(policy.thresholds.stale_after_ms);
@@ -89,7 +97,7 @@ impl SlowRule {
         changes.into_iter().collect()
     }
 
-    /// The slow times of a monitor within `range`, from those of its regions.
+    /// Combines the regions' timelines into the monitor's timeline for `range`.
     pub fn monitor(&self, regions: Vec<Timeline>, range: &Range<Timestamp>) -> Timeline {
         let starts = range.start.div_euclid(BLOCK_MS)
             ..=(range.end - TimeDelta::MILLISECOND).div_euclid(BLOCK_MS);
@@ -98,23 +106,27 @@ impl SlowRule {
             .map(|start| overlap(&(start..start + BLOCK_MS), range));
         let scattered = Vec::from_iter(blocks.flat_map(|block| self.scattered(&regions, block)));
         let scattered = Timeline::during(&scattered, State::Degraded);
-        self.streaks(regions).zip(&scattered, |own, scattered| match own {
-            State::Up => own.max(scattered),
-            _ => own,
+        self.streaks(regions).zip(&scattered, |state, isolated_state| match state {
+            State::Up => state.max(isolated_state),
+            _ => state,
         })
     }
 
-    /// Scattered slow checks seldom overlap in a quorum of regions. So those of the region count
-    /// that completes the quorum, the slowest first.
+    /// Returns the periods of isolated slow checks that count in `block`.
+    ///
+    /// These rarely overlap across a quorum of regions. Instead, the regions are ranked slowest
+    /// first, and the region that completes the quorum is used.
     fn scattered(&self, regions: &[Timeline], block: Range<Timestamp>) -> Vec<Range<Timestamp>> {
         let times = regions.iter().map(|region| (region, region.spent(block.clone())));
         let mut voters = Vec::from_iter(times.filter(|(_, time)| time.known() > TimeDelta::ZERO));
         voters.sort_by_key(|(_, time)| Reverse(time.down + time.degraded));
+
         let policy = self.policy(block.end - TimeDelta::MILLISECOND);
         let needed = policy.quorum.votes(u32::try_from(voters.len()).unwrap_or(u32::MAX));
         let Some((region, _)) = voters.get(needed.saturating_sub(1) as usize) else {
             return Vec::new();
         };
+
         let is_scattered = |(span, state): &(Range<Timestamp>, State)| match state {
             State::Down => {
                 span.end - span.start < policy.interval_ms.saturating_mul(LASTING_CHECKS)
@@ -124,11 +136,13 @@ impl SlowRule {
         region.spans(block.clone()).filter(is_scattered).map(|it| overlap(&it.0, &block)).collect()
     }
 
-    /// A monitor has a streak while a quorum of the regions that have data has one.
+    /// Returns the periods in which a quorum of the regions with data had a streak of slow checks.
     fn streaks(&self, mut regions: Vec<Timeline>) -> Timeline {
-        // A new policy must be applied even if no region changes at that moment.
+        // Add a dummy timeline that changes whenever the policy does, so that a new policy applies
+        // even if no region changes state.
         let marks = [State::Unknown, State::Unchecked].into_iter().cycle();
         regions.push(self.policies.iter().map(|it| it.since).zip(marks).collect());
+
         Timeline::merge(&regions, |at, counts| {
             let slow = counts.of(State::Down);
             let voters = slow + counts.of(State::Degraded) + counts.of(State::Up);

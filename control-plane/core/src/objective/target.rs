@@ -1,4 +1,4 @@
-//! The target of an objective, in whole millionths, so that comparisons are exact.
+//! SLO targets, stored as integer parts per million so that comparisons are exact.
 
 use crate::time::TimeDelta;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -7,7 +7,8 @@ use std::fmt;
 const MILLION: i64 = 1_000_000;
 const EXPECTED_FORMAT: &str = "a percentage below 100 with at most 4 decimals, such as 99.9";
 
-/// The percentage of time that must be good. `"99.9 %"` and `0.999` are read as `99.9`.
+/// The percentage of time for which the monitors must be healthy. `"99.9 %"` and `0.999` are both
+/// accepted as `99.9`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(as = ObjectiveTarget, value_type = f64, example = 99.9))]
@@ -18,12 +19,12 @@ impl Target {
         self.0 as f64 / 1e4
     }
 
-    /// From 0 to 1.
+    /// Returns the target as a fraction between 0 and 1.
     pub fn share(self) -> f64 {
         self.0 as f64 / 1e6
     }
 
-    /// How much of `ms` may be bad, ms.
+    /// Returns the downtime allowed in a period of the given length, in milliseconds.
     pub fn allowed(self, ms: TimeDelta) -> f64 {
         (i128::from(ms.as_millis()) * i128::from(MILLION - self.0)) as f64 / 1e6
     }

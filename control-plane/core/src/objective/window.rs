@@ -1,4 +1,4 @@
-//! The time over which an objective is judged.
+//! The time window over which an SLO is evaluated.
 
 use crate::calendar::{Calendar, CalendarUnit};
 use crate::time::{TimeDelta, Timestamp};
@@ -9,11 +9,11 @@ use std::ops::{Range, RangeInclusive};
 const DAY_S: u64 = 86_400;
 const LENGTHS: RangeInclusive<Span> = Span::from_secs(3_600)..=Span::from_secs(366 * DAY_S);
 
-/// The window of an objective.
+/// An SLO's evaluation window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Window {
-    /// It ends now.
+    /// A window of the given length that ends at the current time.
     Rolling(Span),
     Month,
 }

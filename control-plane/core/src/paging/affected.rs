@@ -1,4 +1,4 @@
-//! The monitors that an offline agent or region should check.
+//! Finds the monitors affected by an offline agent or region.
 
 use crate::correlation::Verdict;
 use crate::notification::NoticeAffected;
@@ -6,22 +6,22 @@ use crate::notification::limits::NOTICE_MEMBERS;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
-/// The monitors that are checked from a region.
+/// The impact of an offline region on the monitors that it checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AffectedMonitors {
-    /// Those without data, the first few by name.
+    /// Names of the first few monitors that have no data, in alphabetical order.
     pub without_data: Vec<String>,
-    /// How many monitors have no data.
+    /// Total number of monitors that have no data.
     pub count: usize,
-    /// Channels of the monitors without data.
+    /// The channels configured on the monitors that have no data.
     pub notify: BTreeSet<String>,
-    /// Channels of all monitors of the region.
+    /// The channels configured on any of the region's monitors.
     pub all_notify: BTreeSet<String>,
 }
 
 impl AffectedMonitors {
-    /// Selects the monitors that are checked from `region`. `monitors` are all enabled ones, sorted
-    /// by name.
+    /// Selects the monitors that run in `region`. `monitors` must contain all enabled monitors,
+    /// sorted by name.
     pub fn of<'a>(
         region: &str,
         monitors: impl Iterator<Item = (&'a MonitorSpec, Verdict)>,

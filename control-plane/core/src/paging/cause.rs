@@ -1,4 +1,4 @@
-//! Finds what incidents that begin together have in common.
+//! Finds the common cause of incidents that start at about the same time.
 
 use super::{Candidate, Input, Parent, ParentState};
 use crate::correlation::Verdict;
@@ -8,28 +8,29 @@ use crate::words::words;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How far apart incidents of one cause begin at most, besides an interval, ms.
+/// Maximum gap between the starts of incidents with a common cause, before adding the check
+/// interval.
 const TOGETHER_MS: TimeDelta = TimeDelta::from_mins(1);
-/// The limit including the interval, ms.
+/// Upper limit on the grouping window after adding the check interval.
 const TOGETHER_MOST_MS: TimeDelta = TimeDelta::from_mins(15);
 
 const BEFORE_UPGRADE: &str = "degraded or without data";
 
-/// What incidents can have in common, the most specific first.
+/// The kinds of cause that incidents can share, ordered from most to least specific.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum CauseKind {
-    /// A monitor that all of them depend on.
+    /// The monitors all depend on the same parent monitor.
     Parent,
-    /// It gives them no token, so they cannot be checked.
+    /// The monitors can't be checked because their token server isn't issuing tokens.
     TokenServer,
     Certificate,
     Host,
     Address,
     Network,
-    /// The same regions see them down, while others see them healthy.
+    /// The monitors are down in the same regions, and healthy in the other regions.
     Region,
-    /// They were degraded or without data before an upgrade. The older version did not notify of
-    /// that.
+    /// The monitors were already degraded or without data before an upgrade from a version that
+    /// sent no notifications for those states.
     Upgrade,
 }
 words!(
@@ -45,7 +46,7 @@ words!(
     Upgrade = "upgrade"
 );
 
-/// The likeliest common cause.
+/// The most likely common cause of a group of incidents.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cause {
     pub kind: CauseKind,
@@ -57,8 +58,11 @@ impl Cause {
         Self { kind, value: value.into() }
     }
 
-    /// How many incidents must share it. Two monitors that fail in only one region may be chance.
-    /// A token server is known as the cause from the first, and the others join its alert.
+    /// Returns the number of incidents that must share this cause to form a group.
+    ///
+    /// A region needs three, because two monitors failing in one region may be a coincidence. A
+    /// token server needs one, because the first failure identifies the cause and later incidents
+    /// join its alert.
     pub(super) fn least(&self) -> usize {
         match self.kind {
             CauseKind::TokenServer => 1,
@@ -67,7 +71,7 @@ impl Cause {
         }
     }
 
-    /// `42 monitors on the host edge.example.com`.
+    /// Describes the affected monitors, for example `42 monitors on the host edge.example.com`.
     pub fn phrase(&self, members: usize) -> String {
         let value = &self.value;
         let shared = match self.kind {
@@ -85,19 +89,22 @@ impl Cause {
         format!("{members} monitor{} {shared}", if members == 1 { "" } else { "s" })
     }
 
+    /// Describes a parent's outage, for example
     /// `gateway is down, and with it 2 monitors that depend on it`.
     pub(super) fn with_dependants(&self, count: usize) -> String {
         format!("{} is down, and with it {}", self.value, dependants(count))
     }
 
-    /// The phrase as a sentence: `42 monitors on the host edge.example.com are down`. `verdict` is
-    /// `up` for failures below the quorum.
+    /// Describes an ongoing failure, for example
+    /// `42 monitors on the host edge.example.com are down`. Pass a `verdict` of `Up` for failures
+    /// below the quorum.
     pub fn sentence(&self, members: usize, verdict: Verdict) -> String {
         let state = match verdict {
             Verdict::Down => "are down",
             Verdict::Degraded => "are degraded",
             Verdict::Up | Verdict::Unknown => "fail",
         };
+
         let sentence = format!("{} {state}", self.phrase(members));
         match self.kind {
             CauseKind::Certificate if verdict == Verdict::Degraded => {
@@ -114,7 +121,7 @@ impl Cause {
         }
     }
 
-    /// The same for members that are over.
+    /// Describes the failure in the past tense, for a group whose members are all resolved.
     pub(super) fn past_sentence(&self, members: usize, verdict: Verdict) -> String {
         let state = match verdict {
             _ if self.kind == CauseKind::TokenServer => "could not be checked",
@@ -126,7 +133,7 @@ impl Cause {
     }
 }
 
-/// `2 monitors that depend on it`.
+/// Formats a count of dependent monitors, for example `2 monitors that depend on it`.
 pub(super) fn dependants(count: usize) -> String {
     match count {
         1 => "1 monitor that depends on it".to_owned(),
@@ -134,16 +141,18 @@ pub(super) fn dependants(count: usize) -> String {
     }
 }
 
-/// Everything that `candidate` may have in common with others.
+/// Returns every cause that `candidate` could share with other incidents.
 pub(super) fn causes(candidate: &Candidate) -> BTreeSet<Cause> {
     if candidate.before_upgrade {
         return [Cause::new(CauseKind::Upgrade, BEFORE_UPGRADE)].into();
     }
+
     let traits = &candidate.traits;
     let parents = candidate.parents.iter().filter(|parent| may_cause(parent, candidate));
     let parents = parents.map(|parent| &parent.name);
     let regions = (!traits.regions.is_empty())
         .then(|| traits.regions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
+
     let of = |kind| move |value: &String| Cause::new(kind, value.clone());
     parents
         .map(of(CauseKind::Parent))
@@ -156,19 +165,21 @@ pub(super) fn causes(candidate: &Candidate) -> BTreeSet<Cause> {
         .collect()
 }
 
-/// Whether any of its parents can be the cause.
+/// Returns `true` if any of the candidate's parents could have caused its failure.
 pub(super) fn has_parent_as_cause(candidate: &Candidate) -> bool {
     candidate.parents.iter().any(|parent| may_cause(parent, candidate))
 }
 
-/// Whether `parent` can be the cause. It is not if it was healthy when `candidate` began to fail.
+/// Returns `true` unless `parent` was healthy when `candidate` started failing, which rules the
+/// parent out as the cause.
 fn may_cause(parent: &Parent, candidate: &Candidate) -> bool {
     !matches!(parent.state, ParentState::Well { since, .. } if since <= candidate.started_at)
 }
 
-/// The addresses, networks and regions that several of `candidates` share. For each, how many
-/// incidents share it and when the first of them began. Only incidents that began together with the
-/// newest one count.
+/// Returns the addresses, networks and regions shared by several `candidates`, each with its
+/// incident count and earliest start time.
+///
+/// Only incidents that started at about the same time as the latest incident are counted.
 pub fn shared(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestamp)> {
     let mut found: BTreeMap<Cause, Vec<(Timestamp, TimeDelta)>> = BTreeMap::new();
     for candidate in candidates.iter().filter(|candidate| !candidate.resolved) {
@@ -176,6 +187,7 @@ pub fn shared(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestamp)> {
             found.entry(cause).or_default().push((candidate.started_at, candidate.interval_ms));
         }
     }
+
     let newest_run = |(cause, mut starts): (Cause, Vec<(Timestamp, TimeDelta)>)| {
         starts.sort_unstable();
         let newest = *starts.last()?;
@@ -187,13 +199,14 @@ pub fn shared(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestamp)> {
     found.into_iter().filter_map(newest_run).collect()
 }
 
-/// Whether many healthy monitors may share it too, so that a few failures prove little.
+/// Returns `true` if many healthy monitors may share the cause, which makes a few failures weak
+/// evidence.
 fn is_wide(cause: &Cause) -> bool {
     matches!(cause.kind, CauseKind::Address | CauseKind::Network | CauseKind::Region)
 }
 
-/// Whether two incidents began close enough together to have one cause. Each has its start and its
-/// interval, ms.
+/// Returns `true` if two incidents started close enough together to share a cause. Each argument is
+/// a start time and a check interval.
 pub(super) fn together(a: (Timestamp, TimeDelta), b: (Timestamp, TimeDelta)) -> bool {
     let apart = TOGETHER_MS.saturating_add(a.1.max(b.1)).min(TOGETHER_MOST_MS);
     (a.0 - b.0).abs() <= apart
@@ -203,12 +216,13 @@ pub(super) fn together(a: (Timestamp, TimeDelta), b: (Timestamp, TimeDelta)) -> 
 #[derive(Debug)]
 pub(super) struct Cluster {
     pub(super) cause: Cause,
-    /// Positions in [`Input::candidates`], the earliest beginning first.
+    /// Indices into [`Input::candidates`], sorted by start time.
     pub(super) members: Vec<usize>,
 }
 
-/// Divides the candidates at `pool` into clusters, the largest first. Of equally large ones, the
-/// one with the more specific cause comes first. Candidates that share nothing are left out.
+/// Partitions the candidates indexed by `pool` into clusters, largest first.
+///
+/// Ties go to the more specific cause. Candidates that share no cause are omitted.
 pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
     let mut by_cause: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
     for position in pool {
@@ -220,6 +234,7 @@ pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
         members.sort_by_key(|position| began(&input.candidates[*position]));
         members.len() >= least(input, cause, members)
     });
+
     let mut clusters = Vec::new();
     let mut taken: BTreeSet<usize> = BTreeSet::new();
     loop {
@@ -233,6 +248,7 @@ pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
             })
             .max_by(|(a, left), (b, right)| left.len().cmp(&right.len()).then_with(|| b.cmp(a)));
         let Some((cause, members)) = best else { return clusters };
+
         let cause = cause.clone();
         taken.extend(members.iter().copied());
         by_cause.retain(|cause, members| {
@@ -243,17 +259,19 @@ pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
     }
 }
 
-/// How many different subjects these incidents have. Two outages of one monitor are no group.
+/// Counts the distinct subjects among `members`, so that two outages of one monitor don't form a
+/// group.
 fn subjects(input: &Input, members: &[usize]) -> usize {
     members.iter().map(|one| &input.candidates[*one].name).collect::<BTreeSet<_>>().len()
 }
 
-/// The earliest members that began together and are enough for a cluster. Members that began long
-/// before them are left out.
+/// Returns the earliest set of members that started together and is large enough for a cluster.
+/// Members that started long before that set are skipped.
 fn run(input: &Input, cause: &Cause, members: &[usize]) -> Vec<usize> {
     if cause.kind == CauseKind::Upgrade {
         return members.to_vec();
     }
+
     let start = |position: &usize| {
         let candidate = &input.candidates[*position];
         (candidate.started_at, candidate.interval_ms)
@@ -265,8 +283,10 @@ fn run(input: &Input, cause: &Cause, members: &[usize]) -> Vec<usize> {
     runs.into_iter().find(|run| run.len() >= least(input, cause, run)).unwrap_or_default()
 }
 
-/// How many of `members` are enough for a cluster. Two are enough if only one region checks them
-/// and sees nothing else healthy, because then its own network fails.
+/// Returns the number of members needed to form a cluster for `cause`.
+///
+/// Two are enough if a single region checks them and has no other healthy monitor, because the
+/// region's own network must then be failing.
 fn least(input: &Input, cause: &Cause, members: &[usize]) -> usize {
     let is_all = input.population.get(cause).is_some_and(|all| *all as usize == members.len());
     let alone = |position: &usize| input.candidates[*position].is_global();
@@ -276,15 +296,15 @@ fn least(input: &Input, cause: &Cause, members: &[usize]) -> usize {
     }
 }
 
-/// Whether two incidents share only an address or a network, and one of them was announced
-/// alone. They probably have two causes, so each gets its own notification.
+/// Returns `true` if exactly two incidents share only an address or network, and one was already
+/// announced individually. They probably have different causes, so each gets its own notification.
 fn are_neighbours(input: &Input, cause: &Cause, members: &[usize]) -> bool {
     let near = matches!(cause.kind, CauseKind::Address | CauseKind::Network);
     near && members.len() == 2 && members.iter().any(|one| input.candidates[*one].paged)
 }
 
-/// Whether enough of the monitors that share the cause fail. A network or region with mostly
-/// healthy monitors is not the cause.
+/// Returns `true` if enough of the monitors that share `cause` are failing. A network or region
+/// whose monitors are mostly healthy is not the cause.
 pub(super) fn is_likely_cause(input: &Input, cause: &Cause, failing: usize) -> bool {
     let population = input.population.get(cause).copied().unwrap_or(0) as usize;
     !is_wide(cause) || failing * 2 >= population
@@ -294,7 +314,7 @@ fn began(candidate: &Candidate) -> (Timestamp, IncidentId) {
     (candidate.started_at, candidate.incident_id)
 }
 
-/// The verdict in the sentence about a group.
+/// Returns the verdict to use in a group's summary.
 pub(super) fn shared_verdict(quiet: bool, are_degraded: bool) -> Verdict {
     match (quiet, are_degraded) {
         (false, _) => Verdict::Down,

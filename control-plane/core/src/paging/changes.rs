@@ -1,4 +1,4 @@
-//! The changes that follow from a plan.
+//! The database changes that result from a paging plan.
 
 use super::{Plan, StoredGroup, SuppressionReason};
 use crate::ids::{GroupId, IncidentId};
@@ -8,32 +8,34 @@ use crate::time::Timestamp;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The changes to write in one transaction, in the order of the fields.
+/// Changes to write in one transaction. They must be applied in field order.
 #[derive(Debug, Default)]
 pub struct PagingChanges {
-    /// The plan that leads to these changes.
+    /// The plan that produced these changes.
     pub plan: Plan,
-    /// New groups by their lead. If the lead had such a group before, that is opened again.
+    /// New groups, keyed by lead incident ID. If the incident previously led a matching group, that
+    /// group is reopened.
     pub formed: BTreeMap<IncidentId, StoredGroup>,
-    /// Incidents that leave their group. They may enter another one.
+    /// Incidents to remove from their current group, possibly to join another.
     pub leaves: Vec<IncidentId>,
     pub memberships: Vec<Membership>,
-    /// The incidents that are announced now.
+    /// New announcements, keyed by incident ID.
     pub announced: BTreeMap<IncidentId, Announcement>,
-    /// Open groups that changed.
+    /// Open groups that changed, keyed by group ID.
     pub groups: BTreeMap<GroupId, StoredGroup>,
     pub notes: Vec<TimelineNote>,
     pub settled: Vec<SettledIntent>,
     pub postponed: Vec<PostponedIntent>,
     /// Notifications that are suppressed for a new reason.
     pub suppressed: Vec<SuppressedNotice>,
-    /// The incidents whose alerts must be compared, by the group that they were in or join.
+    /// Incidents whose alerts must be reconciled, keyed by the group that they were in or are
+    /// joining.
     pub compared: BTreeMap<Option<GroupId>, BTreeSet<IncidentId>>,
-    /// The evidence for the next message about each incident.
+    /// Evidence to attach to each incident's next message, keyed by incident ID.
     pub evidence: BTreeMap<IncidentId, Value>,
 }
 
-/// Incidents that enter a group.
+/// Incidents to add to a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Membership {
     pub group: GroupId,
@@ -44,10 +46,10 @@ pub struct Membership {
 #[derive(Debug, Clone, PartialEq)]
 pub struct TimelineNote {
     pub incident_id: IncidentId,
-    /// `paged`, `held` or `grouped`.
+    /// The event type: `paged`, `held` or `grouped`.
     pub kind: &'static str,
     pub summary: String,
-    /// JSON. As text it takes a tenth of the memory.
+    /// The evidence as serialised JSON, which takes a tenth of the memory of a `Value`.
     pub evidence: String,
 }
 
@@ -62,17 +64,17 @@ impl TimelineNote {
     }
 }
 
-/// An intent that is done.
+/// A notification intent that has been fully processed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SettledIntent {
     pub incident_id: IncidentId,
     pub event_number: i64,
-    /// Why, in words.
+    /// Human-readable explanation of how the intent was settled.
     pub outcome: String,
     pub by: Settlement,
 }
 
-/// How an intent was settled.
+/// The outcome of processing a notification intent.
 #[derive(
     Debug,
     Clone,
@@ -90,19 +92,19 @@ pub enum Settlement {
     Sent,
     /// There was no channel to notify.
     Nobody,
-    /// A notification of its group includes it.
+    /// The intent is covered by a notification for the incident's group.
     Joined,
-    /// Another notification includes it.
+    /// The intent was merged into another notification.
     Folded,
 }
 
-/// An intent that waits longer.
+/// A notification intent that is postponed until `due_at`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PostponedIntent {
     pub incident_id: IncidentId,
     pub event_number: i64,
     pub due_at: Timestamp,
-    /// Why, in words.
+    /// Human-readable reason for the postponement.
     pub reason: String,
 }
 
@@ -112,6 +114,7 @@ pub struct SuppressedNotice {
     pub incident_id: IncidentId,
     pub kind: NoticeKind,
     pub why: String,
-    /// Why it waits, and how many intents wait. `None`: nobody will be notified.
+    /// The reason for the delay and the number of delayed intents, or `None` if the notification is
+    /// dropped.
     pub waits: Option<(SuppressionReason, u64)>,
 }

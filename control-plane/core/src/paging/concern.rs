@@ -1,11 +1,13 @@
-//! Selects the part of an input that concerns one decision, to store it as evidence.
+//! Selects the subset of the planner's input that is stored as evidence for one decision.
 //!
-//! A decision is stored with the related incidents, not with the whole organisation. They share a
-//! possible cause with it, depend on it, or it depends on them, and so on from there. From this
-//! part, [`super::plan`] decides the same ([`Plan::has`]), unless the limit cut something off.
+//! The evidence contains only related incidents rather than the whole organisation. Incidents are
+//! related, transitively, if they share a possible cause or one depends on the other. Running
+//! [`super::plan`] on the subset reproduces the decision (see [`Plan::includes`]), unless the
+//! subset was truncated.
 //!
-//! A member of a new group with a thousand members is not stored with all of them. The few that
-//! make it a group are enough to show that it belongs there ([`EvidenceSelector::of_member`]).
+//! The evidence for a member of a large new group doesn't list every other member. The minimum
+//! needed to form the group is enough to justify the membership (see
+//! [`EvidenceSelector::select_for_member`]).
 
 use super::cause::{self, together};
 use super::{Candidate, Cause, Fold, Form, GroupRef, Input, Join, Plan, Send, SuppressedIntents};
@@ -14,27 +16,29 @@ use crate::time::Timestamp;
 use crate::words::words;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Which related incidents are part of the evidence.
+/// Specifies which related incidents to include in the evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reach {
-    /// The monitors it depends on. Enough if the notification waits or is not needed.
+    /// Only the monitors that the incident depends on. Sufficient when the notification is delayed
+    /// or dropped.
     Parents,
-    /// Also what depends on it, and what shares a possible cause. Needed if people are notified.
+    /// Parents, dependants and incidents that share a possible cause. Required when a notification
+    /// is sent.
     Causes,
 }
 
-/// Why a notification waits.
+/// The reason that a notification is delayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum SuppressionReason {
     Silence,
     Maintenance,
-    /// A monitor that it depends on is down.
+    /// The monitor depends on another monitor that is down.
     Parent,
-    /// The results of its regions are too old.
+    /// The results from the monitor's regions are stale.
     Votes,
-    /// Others with its cause may follow.
+    /// More incidents with the same cause may open soon.
     Group,
-    /// It has not lasted for its monitor's `notify_after` yet.
+    /// The incident hasn't yet lasted for the monitor's `notify_after` duration.
     NotifyAfter,
 }
 words!(
@@ -48,14 +52,14 @@ words!(
     NotifyAfter = "notify_after"
 );
 
-/// An input, indexed by what connects its candidates.
+/// Indexes the planner's input so that related candidates can be found quickly.
 #[derive(Debug)]
 pub struct EvidenceSelector<'a> {
     input: &'a Input,
     by_incident: BTreeMap<IncidentId, usize>,
     by_name: BTreeMap<&'a str, Vec<usize>>,
     by_cause: BTreeMap<Cause, Vec<usize>>,
-    /// By the name of the monitor that they depend on.
+    /// Indices of dependent candidates, keyed by the parent monitor's name.
     children: BTreeMap<&'a str, Vec<usize>>,
 }
 
@@ -63,16 +67,16 @@ pub struct EvidenceSelector<'a> {
 #[derive(Debug)]
 pub struct GroupEvidence {
     cause: Cause,
-    /// Positions, the first to fail first.
+    /// Candidate indices, sorted by start time.
     all: Vec<usize>,
-    /// The same positions as a set.
+    /// The indices in `members`, as a set.
     known: BTreeSet<usize>,
-    /// The few of them that make it a group, with its lead.
+    /// The lead and the minimum set of members needed to form the group.
     core: BTreeSet<usize>,
 }
 
 impl<'a> EvidenceSelector<'a> {
-    /// Indexes `input`.
+    /// Builds the indices for `input`.
     pub fn new(input: &'a Input) -> Self {
         let mut by_cause: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
@@ -85,8 +89,10 @@ impl<'a> EvidenceSelector<'a> {
                 children.entry(&parent.name).or_default().push(position);
             }
         }
+
         let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         all().for_each(|(position, one)| by_name.entry(&one.name).or_default().push(position));
+
         Self {
             input,
             by_incident: all().map(|(position, one)| (one.incident_id, position)).collect(),
@@ -96,27 +102,28 @@ impl<'a> EvidenceSelector<'a> {
         }
     }
 
-    /// The part that concerns an incident, with at most `limit` candidates, and how many related
-    /// ones are left out.
+    /// Returns the input relevant to an incident, truncated to `limit` candidates, and the number
+    /// of related candidates omitted.
     pub fn of(&self, incident_id: IncidentId, reach: Reach, limit: usize) -> (Input, usize) {
         let reached = self.reached(incident_id, reach);
         let left_out = reached.len().saturating_sub(limit);
         (self.part(reached.into_iter().take(limit).collect()), left_out)
     }
 
-    /// An incident with what it depends on. All other candidates count as left out.
+    /// Selects only the incident and its dependencies. All other candidates are counted as omitted.
     pub(super) fn alone(&self, incident_id: IncidentId, limit: usize) -> (Input, usize) {
         let (part, _) = self.of(incident_id, Reach::Parents, limit);
         let left_out = self.input.candidates.len() - part.candidates.len();
         (part, left_out)
     }
 
-    /// The incidents that failed together when `form` was planned at `now`.
+    /// Returns the incidents that were failing together when `new_group` was planned at `now`.
     pub fn company(&self, form: &Form, now: Timestamp) -> GroupEvidence {
         let ids: BTreeSet<IncidentId> = form.all().collect();
         let shared = self.by_cause.get(&form.cause).map(Vec::as_slice).unwrap_or_default();
         let candidate = |position: &usize| &self.input.candidates[*position];
         let notified = |one: &Candidate| one.paged && !one.resolved && one.waiting.is_empty();
+
         let mut all: Vec<usize> = shared.to_vec();
         all.retain(|position| {
             ids.contains(&candidate(position).incident_id) || notified(candidate(position))
@@ -124,10 +131,12 @@ impl<'a> EvidenceSelector<'a> {
         all.sort_by_key(|position| {
             (candidate(position).started_at, candidate(position).incident_id)
         });
+
         let start =
             |position: &usize| (candidate(position).started_at, candidate(position).interval_ms);
         let first = all.iter().find(|one| ids.contains(&candidate(one).incident_id)).map(start);
         all.retain(|one| first.is_some_and(|first| together(first, start(one))));
+
         let due = |position: &&usize| {
             candidate(position).waiting.iter().any(|waiting| waiting.due_at <= now)
         };
@@ -141,9 +150,11 @@ impl<'a> EvidenceSelector<'a> {
         }
     }
 
-    /// The part that makes an incident a member of a new group, and how many members are left out.
-    /// It has the incident, what it depends on, the few that make it a group, and more members up
-    /// to `limit`.
+    /// Returns the input that justifies an incident's membership of a new group, and the number of
+    /// members omitted.
+    ///
+    /// The input contains the incident, its dependencies, the members required to form the group,
+    /// and further members up to `limit`.
     pub fn of_member(
         &self,
         incident_id: IncidentId,
@@ -156,10 +167,11 @@ impl<'a> EvidenceSelector<'a> {
         let more = company.all.iter().take(limit.saturating_sub(kept.len()));
         kept.extend(more);
         let left_out = company.known.len() - kept.intersection(&company.known).count();
+
         let mut part = self.part(kept);
         if let Some(count) = part.population.get_mut(&company.cause) {
-            // A cause counts if half of the monitors that share it fail. For each member left out,
-            // a healthy monitor is left out too, so the result stays the same.
+            // A cause is likely if half of the monitors that share it are failing. Omit one healthy
+            // monitor for each omitted member, so that this test gives the same result.
             let both = u32::try_from(left_out).unwrap_or(u32::MAX).saturating_mul(2);
             *count = count.saturating_sub(both);
         }
@@ -175,6 +187,7 @@ impl<'a> EvidenceSelector<'a> {
                 || candidates.iter().any(|candidate| candidate.group == Some(group.id))
         });
         let counted = self.input.population.iter().filter(|(cause, _)| causes.contains(cause));
+
         Input {
             groups: groups.cloned().collect(),
             population: counted.map(|(cause, count)| (cause.clone(), *count)).collect(),
@@ -182,13 +195,14 @@ impl<'a> EvidenceSelector<'a> {
         }
     }
 
-    /// Positions of the related incidents, the nearest first.
+    /// Returns the indices of related incidents in breadth-first order.
     fn reached(&self, incident_id: IncidentId, reach: Reach) -> Vec<usize> {
         let mut queue: VecDeque<usize> =
             self.by_incident.get(&incident_id).copied().into_iter().collect();
         let mut seen: BTreeSet<usize> = queue.iter().copied().collect();
         let mut walked: BTreeSet<Cause> = BTreeSet::new();
         let mut order = Vec::new();
+
         while let Some(position) = queue.pop_front() {
             order.push(position);
             let candidate = &self.input.candidates[position];
@@ -197,9 +211,9 @@ impl<'a> EvidenceSelector<'a> {
             let mut near: Vec<usize> = parents.flatten().copied().collect();
             if reach == Reach::Causes {
                 near.extend(self.children.get(candidate.name.as_str()).into_iter().flatten());
-                // Each cause is followed once. Otherwise a thousand incidents of one cause would
-                // take a million steps. Causes with too few failures are not followed. Otherwise
-                // each of thousands of single incidents would be stored with a hundred others.
+                // Visit each cause only once, to avoid quadratic work when a thousand incidents
+                // share it. Skip causes with too few failures, or thousands of unrelated incidents
+                // would each be stored with a hundred others.
                 for cause in cause::causes(candidate) {
                     let shared = self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
                     let is_likely = cause::is_likely_cause(self.input, &cause, shared.len());
@@ -210,21 +224,23 @@ impl<'a> EvidenceSelector<'a> {
             }
             queue.extend(near.into_iter().filter(|position| seen.insert(*position)));
         }
+
         order
     }
 }
 
 impl Plan {
-    /// The part that is about an incident.
+    /// Returns the subset of the plan that concerns one incident.
     pub fn about(&self, incident_id: IncidentId) -> Self {
         self.about_those(&|id| *id == incident_id)
     }
 
-    /// The part that is about the incidents for which `is` holds.
+    /// Returns the subset of the plan that concerns the incidents matching `predicate`.
     pub fn about_those(&self, is: &dyn Fn(&IncidentId) -> bool) -> Self {
         fn only<T: Clone>(all: &[T], is: impl Fn(&T) -> bool) -> Vec<T> {
             all.iter().filter(|one| is(one)).cloned().collect()
         }
+
         Self {
             forms: only(&self.forms, |form| {
                 is(&form.lead) || form.members.iter().chain(&form.suppressed).any(is)
@@ -238,19 +254,23 @@ impl Plan {
         }
     }
 
-    /// Whether it includes every decision of `part`, which comes from another plan. If a limit
-    /// `cut` the input of that plan, groups are compared only by their leads.
+    /// Returns `true` if this plan contains every decision in `subset`, which comes from another
+    /// plan.
+    ///
+    /// If the other plan's input was `truncated`, groups are compared only by their leads.
     pub fn has(&self, part: &Self, cut: bool) -> bool {
         fn all<T: PartialEq>(part: &[T], whole: &[T]) -> bool {
             part.iter().all(|one| whole.contains(one))
         }
-        // The form of a new group also has the incidents that are only listed with it.
+
+        // Treat the suppressed dependants listed in each new group as joins too.
         let listed = self.forms.iter().flat_map(Form::lists);
         let joins: Vec<Join> = self.joins.iter().cloned().chain(listed).collect();
         let formed = |then: &Form| {
             let led = |now: &Form| cut && now.lead == then.lead && now.quiet == then.quiet;
             self.forms.iter().any(|now| now == then || led(now))
         };
+
         part.forms.iter().all(formed)
             && all(&part.joins, &joins)
             && part.sends.iter().all(|then| self.sends.iter().any(|now| now.is(then)))
@@ -262,7 +282,8 @@ impl Plan {
 }
 
 impl Send {
-    /// Whether it announces the same. Older versions named a group in more cases.
+    /// Returns `true` if both describe the same announcement. The group is ignored, because older
+    /// versions set it in more cases.
     fn is(&self, other: &Self) -> bool {
         let key = |one: &Self| (one.incident_id, one.event_number, one.kind, one.opening_included);
         key(self) == key(other) && self.quiet == other.quiet
@@ -270,14 +291,14 @@ impl Send {
 }
 
 impl Fold {
-    /// Whether it decides the same, perhaps in other words.
+    /// Returns `true` if both describe the same decision, ignoring the explanation text.
     fn is(&self, other: &Self) -> bool {
         (self.incident_id, &self.events) == (other.incident_id, &other.events)
     }
 }
 
 impl SuppressedIntents {
-    /// Whether it decides the same, perhaps in other words.
+    /// Returns `true` if both describe the same suppression, ignoring the explanation text.
     fn is(&self, other: &Self) -> bool {
         let key = |one: &Self| (one.incident_id, one.until, one.reason);
         key(self) == key(other) && self.events == other.events
@@ -285,12 +306,13 @@ impl SuppressedIntents {
 }
 
 impl Form {
-    /// All members, including the lead.
+    /// Returns the IDs of all members, including the lead.
     pub fn all(&self) -> impl Iterator<Item = IncidentId> {
         self.members.iter().copied().chain([self.lead])
     }
 
-    /// Those that are only listed with the group, as joins.
+    /// Returns a join for each suppressed dependant, which is listed in the group without being
+    /// announced.
     pub fn lists(&self) -> impl Iterator<Item = Join> {
         self.suppressed.iter().map(|suppressed| Join {
             incident_id: *suppressed,
@@ -302,7 +324,7 @@ impl Form {
 }
 
 impl SuppressionReason {
-    /// Finds the reason in the text of evidence that has nothing else.
+    /// Infers the reason from the explanation text, for legacy evidence that has no reason field.
     pub(super) fn of_older(why: &str) -> Self {
         // Released wording. Don't update these patterns when you reword a reason.
         match why {

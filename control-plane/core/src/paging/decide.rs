@@ -15,17 +15,17 @@ use crate::time::Timestamp;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// What the changes depend on, besides the snapshot and the plan.
+/// Inputs needed to turn a plan into changes, in addition to the snapshot.
 #[derive(Debug, Clone)]
 pub struct Surroundings<'a> {
     pub recipients: &'a RecipientResolver,
-    /// Groups that an incident led before, by the lead and whether they had low priority.
+    /// IDs of earlier groups, keyed by lead incident ID and whether the group was low-priority.
     pub former: BTreeMap<(IncidentId, bool), GroupId>,
-    /// Whether events have their evidence. The simulator does not need it.
+    /// Whether to attach evidence to events. The simulator doesn't need evidence.
     pub with_evidence: bool,
 }
 
-/// Turns `plan`, which was made from `input` at `now`, into changes.
+/// Converts `plan`, which was computed from `input` at `now`, into the changes to store.
 pub fn decide(
     snapshot: &PagingSnapshot,
     input: &Input,
@@ -46,11 +46,13 @@ pub fn decide(
         waiting_candidates: 0,
         changes: PagingChanges::default(),
     };
+
     plan.forms.iter().for_each(|form| decision.form(form, new_id));
     decision.join();
     plan.sends.iter().for_each(|send| decision.send(send));
     decision.fold();
     decision.suppress();
+
     let mut changes = decision.changes;
     changes.plan = plan;
     changes
@@ -63,11 +65,12 @@ pub(super) struct Decision<'a> {
     pub(super) candidates: BTreeMap<IncidentId, &'a Candidate>,
     pub(super) surroundings: Surroundings<'a>,
     pub(super) now: Timestamp,
-    /// Open groups, including those that the plan forms.
+    /// Open groups by ID, including the groups that the plan creates.
     pub(super) groups: BTreeMap<GroupId, StoredGroup>,
-    /// The incidents that failed together, by the lead of the new group.
+    /// The incidents that failed together in each new group, keyed by lead incident ID.
     pub(super) company: BTreeMap<IncidentId, GroupEvidence>,
-    /// How many candidates the evidence of waiting incidents has reached so far.
+    /// Number of candidates visited so far while building evidence for incidents that are waiting
+    /// to be grouped.
     pub(super) waiting_candidates: usize,
     pub(super) changes: PagingChanges,
 }
@@ -80,7 +83,7 @@ impl Decision<'_> {
         }
     }
 
-    /// Announces a beginning. Returns why no channel is responsible for it, if that is so.
+    /// Announces that an incident has opened. If no channel will be notified, returns the reason.
     pub(super) fn announce(
         &mut self,
         id: IncidentId,
@@ -90,6 +93,7 @@ impl Decision<'_> {
         let incident = self.snapshot.incidents.get(&id)?;
         self.changes.announced.insert(id, Announcement::new(quiet, incident.finding(), self.now));
         self.changes.leaves.extend(incident.group_id.map(|_| id));
+
         let has_channel = !self.surroundings.recipients.now(self.snapshot, incident).is_empty();
         if has_channel || incident.stays_warning {
             self.compare(id, group);
@@ -102,7 +106,7 @@ impl Decision<'_> {
         self.changes.compared.entry(group).or_default().insert(id);
     }
 
-    /// Asks for a comparison, unless no channel can hold the incident or its group.
+    /// Requests reconciliation, unless no channel can have an alert for the incident or its group.
     fn compare_known(&mut self, id: IncidentId) {
         let Some(incident) = self.snapshot.incidents.get(&id) else { return };
         if incident.is_announced() || incident.group_id.is_some() {
@@ -117,6 +121,7 @@ impl Decision<'_> {
             false => self.send_news(incident_id),
         };
         self.settle(incident_id, &[send.event_number], why, by);
+
         let folded = match kind {
             NoticeKind::Resolved => "included in the notification that it is over",
             _ => "included in an earlier notification",
@@ -131,13 +136,15 @@ impl Decision<'_> {
             self.changes.evidence.insert(incident_id, evidence);
             return (Settlement::Sent, "queued for delivery");
         };
+
         self.note(incident_id, "held", format!("Nobody was notified ({kind}): {why}"), evidence);
         let suppressed = SuppressedNotice { incident_id, kind, why: why.to_owned(), waits: None };
         self.changes.suppressed.push(suppressed);
         (Settlement::Nobody, why)
     }
 
-    /// A widening or an end. What it means for a group shows only in the comparison.
+    /// Handles an escalation in scope or a resolution. The effect on a group is determined later,
+    /// during reconciliation.
     fn send_news(&mut self, id: IncidentId) -> (Settlement, &'static str) {
         self.compare_known(id);
         match self.snapshot.incidents.get(&id).filter(|it| it.paged || it.stays_warning) {
@@ -173,12 +180,13 @@ impl Decision<'_> {
                     waits: None,
                 });
             }
+
             self.compare_known(fold.incident_id);
             self.settle(fold.incident_id, &fold.events, why, Settlement::Folded);
         }
     }
 
-    /// Lets suppressed intents wait. The timeline has one event for each new reason.
+    /// Postpones suppressed intents, and adds a timeline event whenever the reason changes.
     fn suppress(&mut self) {
         let before: BTreeMap<(IncidentId, i64), &str> = self
             .snapshot
@@ -189,6 +197,7 @@ impl Decision<'_> {
                 Some((key, one.suppression_reason.as_deref()?))
             })
             .collect();
+
         for suppression in &self.plan.suppressions {
             let incident_id = suppression.incident_id;
             self.changes.postponed.extend(suppression.events.iter().map(|event| PostponedIntent {
@@ -197,11 +206,13 @@ impl Decision<'_> {
                 due_at: suppression.until,
                 reason: suppression.why.clone(),
             }));
+
             let known =
                 |event: &i64| before.get(&(incident_id, *event)) == Some(&&*suppression.why);
             if suppression.events.iter().all(known) {
                 continue;
             }
+
             let part = Plan { suppressions: vec![suppression.clone()], ..Plan::default() };
             let evidence = match suppression.reason {
                 SuppressionReason::Group => self.waiting_evidence(incident_id, &part),
@@ -213,6 +224,7 @@ impl Decision<'_> {
                 format!("No notification yet: {}", suppression.why),
                 evidence,
             );
+
             let waiting = self.candidates.get(&incident_id).map(|one| &one.waiting);
             let first = waiting.into_iter().flatten();
             let kind = first

@@ -5,13 +5,15 @@ use super::{GroupRef, Input, Join, Plan, Reach};
 use crate::ids::IncidentId;
 use serde_json::{Value, json};
 
-/// How many candidates the evidence of one decision has at most. Others are only counted.
+/// Maximum number of candidates in the evidence for one decision. Any others are only counted.
 pub const EVIDENCE_CANDIDATES: usize = 100;
-/// How many candidates the evidence of all incidents that wait for groups reaches in one plan.
+/// Maximum number of candidates, per plan, to visit while building evidence for incidents that are
+/// waiting to be grouped.
 const WAITING_CANDIDATES: usize = 1_000;
 
 impl Decision<'_> {
-    /// The part of the planner's input that concerns the incident, with `part` of its plan.
+    /// Builds evidence from `subplan` and the subset of the planner's input that concerns the
+    /// incident.
     pub(super) fn evidence(&self, incident_id: IncidentId, reach: Reach, part: &Plan) -> Value {
         if !self.surroundings.with_evidence {
             return json!({});
@@ -20,8 +22,8 @@ impl Decision<'_> {
         self.stored(&input, left_out, part)
     }
 
-    /// The evidence of an incident that waits for a group. If thousands wait, only the first ones
-    /// store the others.
+    /// Builds the evidence for an incident that is waiting to be grouped. When thousands are
+    /// waiting, only the first few include the related incidents.
     pub(super) fn waiting_evidence(&mut self, incident_id: IncidentId, part: &Plan) -> Value {
         if !self.surroundings.with_evidence {
             return json!({});
@@ -35,8 +37,8 @@ impl Decision<'_> {
         self.stored(&input, left_out, part)
     }
 
-    /// The evidence of an incident that people are notified of. If it leads a group, it is that of
-    /// the group.
+    /// Builds the evidence for an announced incident. If the incident leads a group, the evidence
+    /// covers that group.
     pub(super) fn lead_evidence(&self, lead: IncidentId) -> Value {
         if !self.surroundings.with_evidence {
             return json!({});
@@ -48,11 +50,12 @@ impl Decision<'_> {
         self.stored(&input, left_out, &self.plan.about(lead))
     }
 
-    /// The evidence of an incident that enters a group.
+    /// Builds the evidence for an incident that joins a group.
     pub(super) fn join_evidence(&self, join: &Join) -> Value {
         if !self.surroundings.with_evidence {
             return json!({});
         }
+
         let company = match join.group {
             GroupRef::LedBy(lead) => self.company.get(&lead),
             GroupRef::Known(_) => None,
@@ -65,6 +68,7 @@ impl Decision<'_> {
             }
             None => self.evidence(join.incident_id, Reach::Parents, &part),
         };
+
         if let Some(known) = self.id_of(join.group).and_then(|id| self.groups.get(&id)) {
             evidence["group"] = json!({ "id": known.id, "lead": known.lead_incident_id });
         }

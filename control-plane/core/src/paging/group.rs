@@ -1,4 +1,4 @@
-//! A group as it is stored.
+//! The stored representation of an incident group.
 
 use super::{Cause, Group};
 use crate::ids::{GroupId, IncidentId};
@@ -6,34 +6,34 @@ use crate::incident::Incident;
 use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 
-/// Incidents of one cause, as they are stored.
+/// A stored group of incidents with a common cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredGroup {
     pub id: GroupId,
     pub cause: Cause,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub summary: String,
     pub lead_incident_id: IncidentId,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
-    /// It has been an alert of a channel.
+    /// Whether an alert for the group has been sent to any channel.
     pub paged: bool,
-    /// Low priority: its members are not down by their quorum.
+    /// Whether the group is low-priority, because its members' failures are below the quorum.
     pub quiet: bool,
-    /// When its newest member began to fail.
+    /// When the most recent member started failing.
     pub newest_started_at: Timestamp,
-    /// The longest interval of a member, ms.
+    /// The longest check interval among the members.
     pub interval_ms: TimeDelta,
 }
 
-/// A group is open until its last member resolves.
+/// The state of an incident group. A group is open until its last member is resolved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GroupState {
     Open,
     Resolved,
 }
 words!(
-    /// A group is open until its last member resolves.
+    /// The state of an incident group. A group is open until its last member is resolved.
     GroupState,
     "state of a group",
     Open = "open",
@@ -41,17 +41,18 @@ words!(
 );
 
 impl StoredGroup {
-    /// Whether it is open.
+    /// Returns whether the group is open or resolved.
     pub fn state(&self) -> GroupState {
         if self.resolved_at.is_some() { GroupState::Resolved } else { GroupState::Open }
     }
 
-    /// Whether the incident was announced with the group, and is not only listed in it.
+    /// Returns `true` if the incident was announced with the group, rather than listed as a
+    /// suppressed dependant.
     pub fn has_member(&self, incident: &Incident) -> bool {
         incident.group_id == Some(self.id) && (self.quiet || incident.paged)
     }
 
-    /// The group as the planner needs it.
+    /// Converts the group to the planner's representation.
     pub fn known(&self, unresolved: u32) -> Group {
         Group {
             id: self.id,

@@ -1,4 +1,4 @@
-//! Opens the groups of a plan, and adds incidents to groups.
+//! Creates the groups in a plan and adds incidents to groups.
 
 use super::changes::{Membership, Settlement};
 use super::decide::Decision;
@@ -13,7 +13,7 @@ impl Decision<'_> {
             form.all().filter_map(|id| self.candidates.get(&id)).copied().collect();
         let former = self.surroundings.former.get(&(form.lead, form.quiet)).copied();
         let group = StoredGroup {
-            // If the lead had such a group before, that is opened again.
+            // Reopen the group that this incident led before, if there is one.
             id: former.unwrap_or_else(new_id),
             cause: form.cause.clone(),
             summary: form.summary.clone(),
@@ -25,11 +25,13 @@ impl Decision<'_> {
             newest_started_at: members.iter().map(|it| it.started_at).max().unwrap_or(self.now),
             interval_ms: members.iter().map(|one| one.interval_ms).max().unwrap_or(TimeDelta::ZERO),
         };
+
         self.changes.formed.insert(form.lead, group.clone());
         let incidents = form.suppressed.iter().copied().chain([form.lead]).collect();
         self.changes.memberships.push(Membership { group: group.id, incidents });
         self.company.insert(form.lead, self.selector.company(form, self.now));
         self.groups.insert(group.id, group);
+
         if self.plan.sends.iter().all(|send| send.incident_id != form.lead) {
             let summary = format!("Leads a group: {}", form.summary);
             let evidence = self.lead_evidence(form.lead);
@@ -53,7 +55,7 @@ impl Decision<'_> {
         self.changes.memberships.extend(memberships);
     }
 
-    /// Returns the id of the group.
+    /// Adds an incident to a group and returns the group's ID.
     fn enter(&mut self, join: &Join) -> Option<GroupId> {
         let (id, evidence) = (self.id_of(join.group)?, self.join_evidence(join));
         let (group, one) = (self.groups.get_mut(&id)?, self.candidates.get(&join.incident_id)?);
@@ -63,6 +65,7 @@ impl Decision<'_> {
             group.interval_ms = group.interval_ms.max(one.interval_ms);
             self.changes.groups.insert(id, group.clone());
         }
+
         let known = self.snapshot.groups.contains_key(&id).then_some(id);
         let (how, why, by) = if join.suppressed {
             self.compare(join.incident_id, known);
@@ -73,6 +76,7 @@ impl Decision<'_> {
                 Some(why) => ("Nobody was notified of", why, Settlement::Nobody),
             }
         };
+
         self.note(join.incident_id, "grouped", format!("{how} a group: {summary}"), evidence);
         self.settle(join.incident_id, &join.events, why, by);
         Some(id)

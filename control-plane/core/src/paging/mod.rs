@@ -1,23 +1,23 @@
-//! Step 7: decides who is notified, for all incidents of an organisation together.
+//! Decides who to notify, considering all of an organisation's incidents together (step 7).
 //!
-//! It has two steps:
+//! This happens in two phases:
 //!
-//! 1. **Announce.** A change of an incident leaves an intent ([`Waiting`]). When one is due, [`plan`]
-//!    decides from a [`PagingSnapshot`] which incidents are announced, which share a cause, and which
-//!    wait. [`decide()`] turns that into changes. This step sends nothing.
-//! 2. **Compare.** [`compare`] finds what each channel should hold of the announced incidents. A message
-//!    is the difference to what it holds.
+//! 1. **Announce.** Each incident change leaves a [`PendingIntent`]. When an intent is due,
+//!    [`plan`] uses a [`PagingSnapshot`] to decide which incidents to announce, group or delay, and
+//!    [`decide()`] converts the plan into changes to store. No messages are sent yet.
+//! 2. **Reconcile.** [`reconcile_alerts`] computes the desired alerts for each channel from the
+//!    announced incidents, and sends a message wherever they differ from the alerts already sent.
 //!
-//! | file | decides |
+//! | File | Responsibility |
 //! |---|---|
-//! | `stage.rs` | what one incident needs now, and what delays its announcement |
-//! | `parents.rs` | how long a monitor waits for those in its `depends_on` |
-//! | `cause.rs`, `groups/` | which incidents have one cause, and so share an alert |
-//! | `decide.rs`, `membership.rs` | what is written |
-//! | `parts.rs` | what a large plan leaves to later transactions |
-//! | `concern.rs`, `evidence.rs` | what is stored as evidence |
-//! | `recipients.rs` | which channels are responsible for an incident |
-//! | `alerts/` | which messages they get |
+//! | `stage.rs` | The next action for one incident, and what delays its announcement |
+//! | `parents.rs` | How long a monitor waits for the monitors in its `depends_on` |
+//! | `cause.rs`, `groups/` | Grouping incidents with a common cause into one alert |
+//! | `decide.rs`, `membership.rs` | The changes to store |
+//! | `parts.rs` | Splitting a large plan across transactions |
+//! | `concern.rs`, `evidence.rs` | The evidence stored with each decision |
+//! | `recipients.rs` | The channels responsible for an incident |
+//! | `alerts/` | The messages that each channel receives |
 
 mod affected;
 mod alerts;
@@ -73,149 +73,158 @@ pub use snapshot::{
 };
 pub use stage::QUORUM_ENDED;
 
-/// The shortest time between two notifications of one group, ms.
+/// Minimum time between two notifications about the same group.
 pub const GROUP_UPDATE_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// How soon a waiting notification is checked again, ms. A silence may end early, or a parent may
-/// recover.
+/// How often a suppressed notification is reconsidered, since a silence may end early or a
+/// dependency may recover.
 pub const RECHECK_MS: TimeDelta = TimeDelta::from_secs(5);
 
-/// Everything the decision depends on.
+/// The state needed to plan announcements.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
-    /// Incidents with waiting intents, and all open ones with a quorum.
+    /// Incidents with pending intents, plus all open incidents that have reached their quorum.
     pub candidates: Vec<Candidate>,
-    /// Open groups.
+    /// The groups that are currently open.
     pub groups: Vec<Group>,
-    /// How many enabled monitors share each cause, if that is known.
+    /// Number of enabled monitors that share each cause, where known.
     #[serde(default, with = "pairs")]
     pub population: BTreeMap<Cause, u32>,
 }
 
-/// An incident, as the planner needs it.
+/// An incident that may need to be announced or grouped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Candidate {
     pub incident_id: IncidentId,
     pub subject: SubjectKind,
     /// The subject's name.
     pub name: String,
-    /// The monitor's present verdict, not the incident's. `unknown` for other subjects.
+    /// The monitor's current verdict, which may differ from the incident's. `unknown` for other
+    /// subjects.
     pub verdict: Verdict,
     pub scope: Scope,
     pub started_at: Timestamp,
-    /// It is over.
+    /// Whether the incident has been resolved.
     pub resolved: bool,
-    /// It was announced as an outage.
+    /// Whether the incident was announced as an outage.
     pub paged: bool,
-    /// It was announced, but no receiver has accepted its alert in time.
+    /// Whether the incident was announced, but no receiver accepted its alert in time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unheard: bool,
-    /// A quorum of regions has failed a check that began at this time or later. `None`: it does not matter.
+    /// The latest time at or after which a quorum of regions started a failed check, or `None` if
+    /// not applicable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_at: Option<Timestamp>,
-    /// Its group, while that is open.
+    /// The ID of the open group that the incident belongs to, if any.
     pub group: Option<GroupId>,
-    /// In the order of events.
+    /// The incident's pending intents, in event order.
     pub waiting: Vec<Waiting>,
     pub traits: Traits,
     pub parents: Vec<Parent>,
-    /// The monitor's interval, ms. Two regions may notice the same failure this far apart.
+    /// The monitor's check interval. Two regions may detect the same failure up to this far apart.
     pub interval_ms: TimeDelta,
-    /// How long after a parent recovers it is known whether this monitor recovered too, ms.
+    /// How long it takes, after a dependency recovers, to find out whether this monitor has
+    /// recovered too.
     pub recheck_ms: TimeDelta,
-    /// The silence or maintenance window that suppresses it now.
+    /// The silence or maintenance window that currently applies to the incident.
     #[serde(rename = "hold")]
     pub suppression: Option<ActiveSuppression>,
-    /// When the only region that checks it last saw any other target healthy. `None`: several
-    /// regions check it, or that region checks nothing else.
+    /// For a single-region monitor, when that region last found any other target healthy. `None` if
+    /// the monitor has several regions or the region checks nothing else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub others_healthy_at: Option<Timestamp>,
-    /// It has no data because regions are offline, which have their own incidents.
+    /// Whether the monitor only lacks data because its regions are offline, which their own
+    /// incidents already report.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "told_by_region")]
     pub notified_by_region: bool,
-    /// It was degraded or without data before an upgrade. The older version did not notify of that.
+    /// Whether the monitor was already degraded or without data before an upgrade from a version
+    /// that didn't notify about that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub before_upgrade: bool,
-    /// It was already over when late results revealed it.
+    /// Whether the outage had already ended by the time that late results revealed it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub found_late: bool,
-    /// Its outage was no blip and has just ended. The last regions may still recover.
+    /// Whether a sustained outage has just ended, with the last regions possibly still recovering.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovers: bool,
-    /// It is a warning that has waited for others with its cause.
+    /// Whether this is a warning that has already waited to be grouped with others that share its
+    /// cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_collected: bool,
-    /// It is over, and a silence or a maintenance window covered all of it.
+    /// Whether the incident is resolved and was covered throughout by a silence or maintenance
+    /// window.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_covered: bool,
-    /// The severity of its notification. Only incidents of one severity share a group.
+    /// The notification's severity. Incidents are only grouped if their severities match.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
-    /// When it has lasted for its monitor's `notify_after`.
+    /// When the monitor's `notify_after` delay elapses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notify_at: Option<Timestamp>,
-    /// When its failure ended, if it is over.
+    /// When the failure ended, if the incident is resolved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_at: Option<Timestamp>,
 }
 
 impl Candidate {
-    /// Whether it fails in every region that has data.
+    /// Returns `true` if every region with data is failing.
     fn is_global(&self) -> bool {
         self.scope == Scope::Global
     }
 }
 
-/// An intent that waits.
+/// A notification request that hasn't been acted on yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Waiting {
     pub event_number: i64,
     pub kind: NoticeKind,
     pub due_at: Timestamp,
-    /// Low priority: the incident is not down by its quorum.
+    /// Whether the notification is low priority, because fewer regions than the quorum are down.
     pub quiet: bool,
 }
 
-/// What an incident may have in common with others.
+/// The attributes that may reveal a common cause between incidents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Traits {
-    /// Host and port of its token server, only if that is why it has no data.
+    /// The token server's host and port. Only set if the token server is the reason for missing
+    /// data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_server: Option<String>,
-    /// The target's host, lower case.
+    /// The target's hostname, in lowercase.
     pub host: Option<String>,
-    /// Addresses it resolved to.
+    /// The IP addresses that the hostname resolved to.
     pub addresses: BTreeSet<String>,
-    /// Their networks: /24 and /48.
+    /// The /24 (IPv4) and /48 (IPv6) networks that contain `addresses`.
     pub networks: BTreeSet<String>,
-    /// SHA-256 of the certificate, only if the failure is about it.
+    /// The certificate's SHA-256 fingerprint. Only set for certificate failures.
     pub certificate: Option<String>,
-    /// Regions that see it down, if others see it healthy or there are no others.
+    /// The regions that are down. Only set if the other regions are healthy, or there are no other
+    /// regions.
     pub regions: BTreeSet<String>,
 }
 
-/// An open group.
+/// An open group of incidents with a common cause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
     pub id: GroupId,
     pub cause: Cause,
-    /// The incident whose id the alerts of the group have.
+    /// The lead incident, whose ID identifies the group's alerts.
     pub lead: IncidentId,
-    /// When its newest member began to fail.
+    /// When the most recent member started failing.
     pub newest_started_at: Timestamp,
-    /// The longest interval of a member, ms.
+    /// The longest check interval among the members.
     pub interval_ms: TimeDelta,
-    /// Low priority: its members are not down by their quorum.
+    /// Whether the group is low priority, because its members aren't down in a quorum of regions.
     pub quiet: bool,
-    /// Its open members. Those that are only listed, because they depend on others, do not count.
+    /// Number of open members, excluding incidents that are only listed as dependants.
     pub unresolved: u32,
-    /// The severity of its members.
+    /// The severity shared by the group's members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
 }
 
-/// The decisions, to apply in one transaction.
+/// The announcement and grouping decisions, to be applied in one transaction.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     pub forms: Vec<Form>,
@@ -223,12 +232,12 @@ pub struct Plan {
     pub sends: Vec<Send>,
     /// Intents that need no notification of their own.
     pub folds: Vec<Fold>,
-    /// Intents that wait longer.
+    /// Intents that are postponed.
     #[serde(rename = "holds")]
     pub suppressions: Vec<SuppressedIntents>,
     /// Incidents that leave their group, because they need a notification of their own.
     pub leaves: Vec<IncidentId>,
-    /// Groups that are over.
+    /// Groups to close.
     pub closes: Vec<GroupId>,
 }
 
@@ -238,34 +247,37 @@ impl Plan {
     }
 }
 
-/// A new group. Its lead is in [`Plan::sends`], unless that was announced alone before.
+/// A group to create. Its lead appears in [`Plan::announcements`], unless it was already announced
+/// on its own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Form {
     pub cause: Cause,
     pub lead: IncidentId,
-    /// Without the lead.
+    /// The group's members, excluding the lead.
     pub members: Vec<IncidentId>,
-    /// Incidents that are only listed: their notification waits, because they depend on a member.
+    /// Incidents that depend on a member. They are listed with the group, but their own
+    /// notifications are suppressed.
     #[serde(rename = "held")]
     pub suppressed: Vec<IncidentId>,
     pub quiet: bool,
-    /// One sentence for people.
+    /// One-sentence description shown to users.
     pub summary: String,
 }
 
-/// An incident that joins a group. That announces it, unless it is only listed.
+/// Adds an incident to a group. This also announces the incident, unless it is `suppressed`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Join {
     pub incident_id: IncidentId,
     pub group: GroupRef,
-    /// Its intents, which this settles.
+    /// Event numbers of the intents that are fulfilled by joining the group.
     pub events: Vec<i64>,
-    /// It is only listed: its notification waits, because it depends on a member.
+    /// Whether the incident depends on a member, so that it is only listed and its own notification
+    /// is suppressed.
     #[serde(rename = "held")]
     pub suppressed: bool,
 }
 
-/// An existing group by its id, or one of [`Plan::forms`] by its lead.
+/// Refers to an existing group by ID, or to an entry in [`Plan::new_groups`] by its lead incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GroupRef {
@@ -273,22 +285,23 @@ pub enum GroupRef {
     LedBy(IncidentId),
 }
 
-/// A change that is announced now: a beginning, a widening or an end.
+/// An incident's opening, escalation or resolution that should be announced now.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Send {
     pub incident_id: IncidentId,
     pub event_number: i64,
     pub kind: NoticeKind,
-    /// It is over, and its beginning is announced with its end.
+    /// Whether the incident has already resolved, so that its opening and resolution are announced
+    /// together.
     pub opening_included: bool,
     pub quiet: bool,
-    /// The new group that it leads.
+    /// The new group that this incident leads, if any.
     pub group: Option<GroupRef>,
-    /// Other intents of the incident that it settles.
+    /// Event numbers of the incident's other intents that this announcement also covers.
     pub folded: Vec<i64>,
 }
 
-/// Intents of an incident that need no notification, and why.
+/// An incident's intents that are dropped without a notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fold {
     pub incident_id: IncidentId,
@@ -296,7 +309,7 @@ pub struct Fold {
     pub why: String,
 }
 
-/// Intents of an incident that wait until `until`, and why.
+/// An incident's intents that are postponed to a later time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredSuppressedIntents")]
 pub struct SuppressedIntents {
@@ -304,11 +317,11 @@ pub struct SuppressedIntents {
     pub events: Vec<i64>,
     pub until: Timestamp,
     pub reason: SuppressionReason,
-    /// The reason in words.
+    /// Human-readable form of `reason`.
     pub why: String,
 }
 
-/// A [`SuppressedIntents`] in stored evidence. Older evidence has no `reason`.
+/// The form of [`SuppressedIntents`] in stored evidence. Older versions didn't store `reason`.
 #[derive(Deserialize)]
 struct StoredSuppressedIntents {
     incident_id: IncidentId,
@@ -326,13 +339,13 @@ impl From<StoredSuppressedIntents> for SuppressedIntents {
     }
 }
 
-/// Plans at `now`. Once the plan is applied, planning again returns an empty plan until something
-/// else is due.
+/// Plans the announcements that are due at `now`. After the plan is applied, planning again returns
+/// an empty plan until another intent is due.
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
     groups::Planner::new(input, now).run()
 }
 
-/// Stores a map as a list of pairs, because its keys are not strings.
+/// Serialises a map as a list of pairs, because JSON object keys must be strings.
 mod pairs {
     use super::Cause;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};

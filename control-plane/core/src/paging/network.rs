@@ -1,9 +1,9 @@
-//! Networks, which the addresses of one provider's site have in common.
+//! Maps IP addresses to network prefixes, to identify targets at the same hosting site.
 
 use std::net::IpAddr;
 
-/// The network of `address`: its /24, or its /48 (the usual assignment to one site,
-/// RFC 6177).
+/// Returns the /24 prefix of an IPv4 address, or the /48 prefix of an IPv6 address (the usual
+/// assignment to one site, see RFC 6177).
 pub fn network_of(address: &str) -> Option<String> {
     match address.parse().ok()? {
         IpAddr::V4(address) => {

@@ -5,7 +5,7 @@ use crate::incident::{Delay, Incident};
 use crate::notification::{Notice, NoticeAffected, NoticeEnd, NoticeKind, NoticeSubject};
 
 impl PagingSnapshot {
-    /// The notification about the present state of `incident`.
+    /// Builds a notification that describes the current state of `incident`.
     pub(super) fn notice(&self, incident: &Incident, kind: NoticeKind, public_url: &str) -> Notice {
         let monitor = self.monitor(incident);
         let url = public_url.trim_end_matches('/');

@@ -1,24 +1,24 @@
-//! Delays the notifications of a monitor that depends on others (`depends_on`).
+//! Delays notifications for a monitor that depends on other monitors (`depends_on`).
 //!
-//! | parent | notification of the child |
+//! | Parent state | Child's notification |
 //! |---|---|
-//! | is down, and its alert is held, on its way or suppressed | waits, because the child fails for the same reason |
-//! | is down, and nobody hears of that | is sent |
-//! | is up again | waits for a failed check of the child that began after that |
-//! | is being confirmed | waits for the result, a minute at most |
-//! | was not checked since the child failed | waits for its next check, a minute at most |
-//! | was down when its data ended | waits for two more minutes |
-//! | has no data | is sent, because missing data explains nothing |
+//! | Down, with an alert that is sent, pending or suppressed | Delayed, because the child is failing for the same reason |
+//! | Down, but nobody is being notified | Sent |
+//! | Recovered | Delayed until the child fails a check that started after the recovery |
+//! | Being confirmed | Delayed until the result arrives, for up to a minute |
+//! | Not checked since the child failed | Delayed until the parent's next check, for up to a minute |
+//! | Down when its data stopped | Delayed for two more minutes |
+//! | No data | Sent, because missing data doesn't explain the failure |
 //!
-//! - A child that began to fail after the parent's data ended does not wait.
-//! - If monitors depend on each other in a circle, only those that failed later wait.
+//! - A child that started failing after the parent's data stopped is not delayed.
+//! - In a dependency cycle, only the monitors that failed later are delayed.
 
 use super::{Candidate, RECHECK_MS};
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A monitor that the monitor of an incident depends on.
+/// A dependency of an incident's monitor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Parent {
     /// The monitor's name.
@@ -26,52 +26,54 @@ pub struct Parent {
     pub state: ParentState,
 }
 
-/// A child that has failed for this many times [`Candidate::recheck_ms`] gets no more time to recover
-/// after its parent. Otherwise a parent that keeps failing and recovering would hide it.
+/// Limits a child's grace period after its parent recovers, as a multiple of
+/// [`Candidate::recheck_ms`] since the child started failing. Without this limit, a flapping parent
+/// could hide the child's failure indefinitely.
 const PATIENCE: i64 = 3;
 
-/// How long a child waits for a parent that was down when its data ended, ms. By then, its agent
-/// has reconnected, or another agent has taken over and reported.
+/// How long a child waits for a parent that was down when its data stopped. This is long enough for
+/// the parent's agent to reconnect, or for another agent to take over and report.
 const NO_DATA_MS: TimeDelta = TimeDelta::from_mins(2);
 
-/// How long a child waits for the next check of its parent, or for its alert, ms.
+/// How long a child waits for its parent's next check, or for the parent's alert to be delivered.
 pub(super) const UNSEEN_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// The state of a parent.
+/// The health of a parent monitor, as it affects dependent monitors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ParentState {
-    /// Not down. `since`: when it last recovered from being down, or 0.
+    /// The parent is not down. `since` is when it last recovered from an outage, or 0 if there was
+    /// none.
     Well {
         since: Timestamp,
-        /// When a region last saw it healthy. Older evidence does not have this.
+        /// When a region last reported the parent as healthy. Absent from older evidence.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen_at: Option<Timestamp>,
     },
-    /// It is down by its quorum.
+    /// A quorum of regions reports the parent as down.
     Down,
-    /// It was down when its results became too old, at `since`.
+    /// The parent was down when its results became stale, at `since`.
     Lost { since: Timestamp },
-    /// Confirmation checks run, which end by `until`.
+    /// Confirmation checks are running and will finish by `until`.
     Confirming { until: Timestamp },
-    /// It has no data.
+    /// The parent has no data.
     Unknown,
 }
 
-/// Until when a candidate waits, why, and which parent is down.
+/// A notification delay caused by a parent monitor.
 pub(super) struct ParentSuppression<'a> {
     pub(super) until: Timestamp,
     pub(super) why: String,
     pub(super) down: Option<&'a str>,
 }
 
-/// The open candidates by name, to find circles of dependencies.
+/// Open candidates indexed by name, used to detect dependency cycles.
 pub(super) struct Graph<'a>(BTreeMap<&'a str, &'a Candidate>);
 
 impl<'a> Graph<'a> {
     pub(super) fn new(candidates: &'a [Candidate]) -> Self {
         let mut open: Vec<_> = candidates.iter().filter(|candidate| !candidate.resolved).collect();
-        // An outage replaces the warnings of its monitor.
+        // Sort outages last, so that they replace warnings for the same monitor in the map.
         open.sort_by_key(|one| one.paged || one.waiting.iter().any(|waiting| !waiting.quiet));
         Self(open.into_iter().map(|candidate| (candidate.name.as_str(), candidate)).collect())
     }
@@ -80,7 +82,8 @@ impl<'a> Graph<'a> {
         self.0.get(name).copied()
     }
 
-    /// Whether nobody hears of the outage of `parent`, although nobody has silenced it.
+    /// Returns `true` if nobody is being notified of `parent`'s outage, even though it isn't
+    /// silenced.
     fn is_unheard(&self, parent: &str, now: Timestamp) -> bool {
         self.get(parent).is_some_and(|parent| {
             let is_delayed = !parent.paged && parent.notify_at > Some(now + UNSEEN_MS);
@@ -88,7 +91,7 @@ impl<'a> Graph<'a> {
         })
     }
 
-    /// Whether `child` waits for a parent at `now`.
+    /// Returns the delay, if any, that a parent imposes on `child` at `now`.
     pub(super) fn suppression_of(
         &self,
         child: &'a Candidate,
@@ -97,7 +100,8 @@ impl<'a> Graph<'a> {
         let parents = child.parents.iter();
         let mut found = parents.filter_map(|parent| self.suppression_by(child, parent, now));
         let first = found.next()?;
-        // A parent that is down explains more than one that was down.
+        // Prefer a parent that is currently down, because it explains the failure better than one
+        // that has recovered.
         Some(if first.down.is_some() {
             first
         } else {
@@ -125,9 +129,11 @@ impl<'a> Graph<'a> {
                 why: format!("it depends on {name}, which is down"),
                 down: Some(name),
             }),
-            // The child began to fail after the parent's data ended, so nothing connects the two.
+            // The child started failing after the parent's data stopped, so there is no evidence of
+            // a link.
             ParentState::Lost { since } if child.started_at >= since => None,
-            // A time far in the future comes from before the clock was set back.
+            // Compare the absolute difference, because `since` can be far in the future if the
+            // clock was set back.
             ParentState::Lost { since } if (now - since).abs() >= NO_DATA_MS => None,
             ParentState::Lost { since } => Some(ParentSuppression {
                 until: since.saturating_add(NO_DATA_MS).min(until),
@@ -154,7 +160,9 @@ impl<'a> Graph<'a> {
                         down: None,
                     });
                 }
-                // Both may have failed at once, and the child was checked first.
+
+                // Wait for the parent's next check, in case both failed together and the child was
+                // simply checked first.
                 let unseen = seen_at.is_some_and(|at| at < child.started_at);
                 (unseen && now - child.started_at < UNSEEN_MS).then(|| ParentSuppression {
                     until: now.saturating_add(TimeDelta::from_secs(1)),
@@ -165,7 +173,7 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// Whether `child` and its parent depend on each other, and the child began first.
+    /// Returns `true` if `child` and `parent` are in a dependency cycle and `child` failed first.
     fn comes_first(&self, child: &Candidate, parent: &str) -> bool {
         let Some(parent) = self.0.get(parent) else { return false };
         self.reaches(parent, &child.name)

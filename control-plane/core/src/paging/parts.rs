@@ -1,8 +1,9 @@
-//! Divides a large plan into several transactions, because results wait for the monitors that one locks.
+//! Splits a large plan across several transactions, because ingest blocks on the monitors that a
+//! transaction locks.
 //!
-//! Most decisions of a large outage concern one incident alone: it joins an open group, it changes
-//! within its group, or it stays suppressed. They are written in later parts, after all others.
-//! A new group is never divided. Neither are a monitor and those that depend on it.
+//! Most decisions in a large outage affect a single incident, which joins an open group, changes
+//! within its group or stays suppressed. These decisions are deferred to later batches. A new group
+//! is never split, and a monitor is never separated from its dependants.
 
 use super::stage::end_waits;
 use super::{Candidate, GroupRef, Input, Plan, SuppressionReason};
@@ -12,18 +13,22 @@ use crate::subject::SubjectKind;
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The incidents that the first transaction of a round leaves out.
+/// The incidents that are excluded from the first transaction of a paging round.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct LaterParts {
-    /// The incidents of each later transaction.
+    /// The incident IDs for each subsequent transaction.
     pub parts: Vec<BTreeSet<IncidentId>>,
-    /// The incidents of all parts, and the resolved ones whose end is not due.
+    /// The incidents in all batches, plus resolved incidents whose recovery notification isn't due
+    /// yet.
     pub left_out: BTreeSet<IncidentId>,
 }
 
 impl LaterParts {
-    /// Makes parts of at most `size` incidents. Up to `size` incidents in total stay in the first
-    /// transaction. A group that fits into one part stays whole, so that it sends one message.
+    /// Splits the plan into batches of at most `batch_size` incidents.
+    ///
+    /// If there are no more than `batch_size` incidents in total, they stay in the first
+    /// transaction. A group that fits in one batch is kept together, so that it produces a single
+    /// message.
     pub fn new(input: &Input, plan: &Plan, size: usize, now: Timestamp) -> Self {
         let parents = input.candidates.iter().flat_map(|it| &it.parents);
         let parents: BTreeSet<&str> = parents.map(|parent| parent.name.as_str()).collect();
@@ -35,10 +40,12 @@ impl LaterParts {
         };
         let independent: BTreeMap<IncidentId, &Candidate> =
             input.candidates.iter().filter(is_independent).map(|it| (it.incident_id, it)).collect();
+
         let mut by_group = by_group(plan, &independent);
         if by_group.values().map(Vec::len).sum::<usize>() <= size {
             by_group.clear();
         }
+
         let mut parts: Vec<BTreeSet<IncidentId>> = Vec::new();
         for some in by_group.values().flat_map(|incidents| incidents.chunks(size)) {
             match parts.last_mut().filter(|part| part.len() + some.len() <= size) {
@@ -46,12 +53,14 @@ impl LaterParts {
                 None => parts.push(some.iter().copied().collect()),
             }
         }
+
         let resting = independent.values().filter(|it| it.resolved && end_waits(it, now));
         let resting = resting.map(|it| it.incident_id);
         Self { left_out: parts.iter().flatten().copied().chain(resting).collect(), parts }
     }
 
-    /// The input and the plan of the first transaction. An incident that is left out keeps its group open.
+    /// Returns the input and plan for the first transaction. A group stays open if any of its
+    /// incidents is excluded.
     pub fn first(&self, mut input: Input, now: Timestamp) -> (Input, Plan) {
         let left_out =
             input.candidates.extract_if(.., |it| self.left_out.contains(&it.incident_id));
@@ -62,7 +71,8 @@ impl LaterParts {
     }
 }
 
-/// The incidents whose decisions change no other decision, by the group that they are in or join.
+/// Returns the incidents whose decisions affect no other decision, keyed by the group that they are
+/// in or are joining.
 fn by_group(
     plan: &Plan,
     independent: &BTreeMap<IncidentId, &Candidate>,
@@ -72,10 +82,12 @@ fn by_group(
     for id in news.map(|it| it.incident_id).chain(plan.folds.iter().map(|it| it.incident_id)) {
         groups.extend(independent.get(&id).and_then(|it| Some((id, Some(it.group?)))));
     }
+
     for suppressed in plan.suppressions.iter().filter(|it| it.reason != SuppressionReason::Group) {
         let candidate = independent.get(&suppressed.incident_id);
         groups.extend(candidate.map(|it| (it.incident_id, it.group)));
     }
+
     for join in &plan.joins {
         if let GroupRef::Known(group) = join.group
             && independent.get(&join.incident_id).is_some_and(|it| !it.resolved)
@@ -83,6 +95,7 @@ fn by_group(
             groups.insert(join.incident_id, Some(group));
         }
     }
+
     let mut found: BTreeMap<Option<GroupId>, Vec<IncidentId>> = BTreeMap::new();
     for (incident_id, group) in groups {
         found.entry(group).or_default().push(incident_id);

@@ -1,4 +1,4 @@
-//! Which channels are notified of an incident.
+//! Resolves the channels to notify of an incident.
 
 use super::{AffectedMonitors, PagingSnapshot};
 use crate::ids::{ChannelId, IncidentId};
@@ -8,36 +8,39 @@ use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Why nobody is notified of an incident that does not need a route.
+/// Explanation recorded when an incident doesn't require a route, but there is no channel to
+/// notify.
 const NO_CHANNEL: &str = "there is no channel to notify";
 
 /// A channel that can be notified.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ChannelTarget {
     pub name: String,
-    /// Notified if neither the monitor nor a route names a channel.
+    /// Whether to notify this channel when neither the monitor nor a route specifies any channel.
     pub is_default: bool,
-    /// People read it. The others are programs, which get every change.
+    /// Whether the messages are read by humans. Other channels feed automated systems and receive
+    /// every change.
     pub is_read: bool,
-    /// Its receiver groups and routes alerts itself, so each incident is sent alone.
+    /// Whether to send each incident separately, because the receiver does its own grouping and
+    /// routing.
     pub is_per_incident: bool,
-    /// Its messages become dead letters.
+    /// Whether the channel is disabled, in which case its messages become dead letters.
     pub is_disabled: bool,
-    /// How often it is reminded of an outage that nobody acknowledges, ms.
+    /// Interval between reminders about an unacknowledged outage.
     pub remind_every_ms: Option<TimeDelta>,
 }
 
-/// An organisation's channels and routes.
+/// Maps incidents to channels using an organisation's routes.
 #[derive(Debug, Clone, Default)]
 pub struct RecipientResolver {
     pub channels: BTreeMap<ChannelId, ChannelTarget>,
     pub routes: Vec<Route>,
-    /// The time for which the hours of routes are read.
+    /// The time at which the routes' active hours are evaluated.
     pub at: Timestamp,
 }
 
 impl RecipientResolver {
-    /// Channels that a notification of the incident goes to now.
+    /// Returns the channels that a notification about `incident` would currently be sent to.
     pub(super) fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<ChannelId> {
         let facts = snapshot.facts(incident);
         let is_channel = incident.subject_kind == SubjectKind::Channel;
@@ -48,7 +51,7 @@ impl RecipientResolver {
         if is_channel { self.in_place_of(&incident.subject_id, found) } else { found }
     }
 
-    /// The channels of a monitor or an objective that names the channels `notify`.
+    /// Returns the channels for a monitor or SLO, given the channel names in its `notify` list.
     pub fn of(&self, notify: &[String], facts: &Facts) -> Vec<ChannelId> {
         match recipients(notify, self.present_routes(), facts) {
             Recipients::Channels(names) => self.named(&names).collect(),
@@ -57,8 +60,8 @@ impl RecipientResolver {
         }
     }
 
-    /// A channel that fails cannot report that itself. If no other channel is left, all others are
-    /// notified.
+    /// Removes a failing channel from `channels`, because it can't report its own failure. If none
+    /// remain, returns every other channel.
     fn in_place_of(&self, failing: &str, mut found: Vec<ChannelId>) -> Vec<ChannelId> {
         let is_other = |id: &ChannelId| id.to_string() != failing;
         found.retain(is_other);
@@ -68,9 +71,11 @@ impl RecipientResolver {
         }
     }
 
-    /// Channels to notify of an agent or region that is offline: the default ones, those that
-    /// routes name, and those of monitors without data. If there are none, the channels of every
-    /// monitor that is checked from there.
+    /// Returns the channels to notify of an offline agent or region.
+    ///
+    /// These are the default channels, the channels of matching routes and the channels of monitors
+    /// that have no data. If there are none, falls back to the channels of every monitor checked
+    /// from that agent or region.
     fn of_platform(&self, facts: &Facts, affected: &AffectedMonitors) -> Vec<ChannelId> {
         let routes = matching(self.present_routes(), facts).into_iter();
         let routed = routes.flat_map(|route| route.channels.iter());
@@ -100,7 +105,7 @@ impl RecipientResolver {
         known.filter(|(_, channel)| names.contains(&channel.name)).map(|(id, _)| *id)
     }
 
-    /// Why there is no channel to notify of the incident.
+    /// Explains why the incident has no channel to notify.
     pub(super) fn nobody(snapshot: &PagingSnapshot, incident_id: IncidentId) -> &'static str {
         let incident = snapshot.incidents.get(&incident_id);
         let only_routes = incident.is_some_and(|incident| incident.facts(None).quiet());

@@ -1,4 +1,4 @@
-//! Builds the input of [`super::plan`] from what is stored.
+//! Builds the input to [`super::plan`] from stored state.
 
 use super::parents::UNSEEN_MS;
 use super::warnings::GATHERS;
@@ -22,117 +22,118 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a job waits at most for its next run after its parent has recovered, ms.
+/// Maximum time to wait for a heartbeat monitor's next run after its parent has recovered.
 const JOB_RECHECK_MS: TimeDelta = TimeDelta::from_mins(5);
 
-/// How long a warning that people know makes others with its cause wait, ms.
+/// How long an announced warning continues to delay new warnings with the same cause, so that they
+/// can be grouped.
 pub const RECENT_WARNING_MS: TimeDelta = TimeDelta::from_mins(15);
-/// How long a child waits at most for the confirmation of its parent, ms.
+/// Maximum time that a child waits for its parent's confirmation checks.
 const CONFIRMING_MS: TimeDelta = TimeDelta::from_mins(1);
-/// An outage that is shorter than this needs no notification if its incident is still open, ms.
+/// An outage shorter than this triggers no notification while its incident is still open.
 const BLIP_MS: TimeDelta = TimeDelta::from_secs(5);
-/// How long the last region may take to recover, besides its checks, ms.
+/// Time allowed for the last region to recover, in addition to the time that its checks take.
 const LAST_REGION_MS: TimeDelta = TimeDelta::from_secs(30);
-/// How late its results may arrive besides, under load or after an absence, ms.
+/// Extra time allowed for a region's results to arrive, under load or after being offline.
 const LAG_MS: TimeDelta = TimeDelta::from_mins(5);
-/// Reasons of failure that prove that the network works.
+/// Failure reasons that imply a response from the target, and therefore a working network.
 const ANSWERS: [&str; 6] = ["status", "body", "header", "response", "assertion", "tls_expired"];
-/// How long an intent waits at most, ms; the group wait is at most 10 minutes. An intent further in
-/// the future comes from before the clock was set back, and is due at once.
+/// Maximum delay of an intent, slightly above the 10-minute limit on the group wait. An intent
+/// scheduled further ahead means that the clock was set back, so it becomes due immediately.
 pub const INTENT_WAIT_MS: TimeDelta = TimeDelta::from_mins(11);
 
-/// Everything of an organisation that waits for a notification or is down.
+/// An organisation's outages and pending notifications, with the context needed to plan them.
 #[derive(Debug, Clone, Default)]
 pub struct PagingSnapshot {
-    /// Incidents with waiting intents, all that are down or recently degraded, and the leads of open groups.
+    /// Incidents that have pending intents, are down, were recently degraded or lead an open group.
     pub incidents: BTreeMap<IncidentId, Incident>,
     pub intents: Vec<WaitingIntent>,
-    /// The monitors that these incidents are about.
+    /// The monitors that `incidents` refer to, keyed by monitor ID.
     pub monitors: BTreeMap<MonitorId, MonitorFacts>,
-    /// The objectives that these incidents are about, by subject.
+    /// The SLOs that `incidents` refer to, keyed by subject ID.
     pub objectives: BTreeMap<String, ObjectiveSpec>,
-    /// What the monitors depend on, by name.
+    /// The dependencies of `monitors`, keyed by name.
     pub parents: BTreeMap<String, ParentFacts>,
-    /// Open groups, each with its [`Group::unresolved`].
+    /// Open groups, each with its number of unresolved members.
     pub groups: BTreeMap<GroupId, (StoredGroup, u32)>,
-    /// What became of the alerts of parents.
+    /// Delivery status of the parents' alerts, keyed by incident ID.
     pub receptions: BTreeMap<IncidentId, Reception>,
     pub suppressions: Vec<Suppression>,
-    /// Incidents that are over, and that suppressions covered from start to end.
+    /// Resolved incidents that were suppressed for their entire duration.
     pub covered: BTreeSet<IncidentId>,
-    /// When each region last saw any target healthy, by region name. Only loaded if a monitor with
-    /// one region is down.
+    /// When each region last reported any target as healthy, keyed by region name. Loaded only if a
+    /// single-region monitor is down.
     pub regions_healthy: BTreeMap<String, Timestamp>,
     /// Names of the regions that have an incident because they are offline.
     pub silent_regions: BTreeSet<String>,
-    /// The monitors of offline agents and regions, by incident.
+    /// The monitors affected by each offline agent or region, keyed by incident ID.
     pub affected: BTreeMap<IncidentId, AffectedMonitors>,
-    /// When an upgrade began to notify of monitors that are degraded or without data.
+    /// When an upgrade enabled notifications for monitors that are degraded or have no data.
     pub upgraded_at: Option<Timestamp>,
 }
 
-/// What became of an alert, the best last.
+/// The delivery status of an alert, ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reception {
-    /// Its messages are dead letters, or were discarded.
+    /// The alert's messages became dead letters or were discarded.
     Failed,
     Pending,
-    /// A receiver has accepted it. Only this counts as notified.
+    /// A receiver accepted the alert. This is the only status that counts as notified.
     Accepted,
 }
 
-/// An intent that waits.
+/// A pending notification intent and the incident that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WaitingIntent {
     pub incident_id: IncidentId,
     pub waiting: Waiting,
-    /// Why it waited last.
+    /// The reason that the intent was most recently postponed.
     pub suppression_reason: Option<String>,
 }
 
-/// The monitor of an incident.
+/// The configuration and current state of an incident's monitor.
 #[derive(Debug, Clone)]
 pub struct MonitorFacts {
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
-    /// When the outage of its open incident ended.
+    /// When the outage in the monitor's open incident ended.
     pub recovered_at: Option<Timestamp>,
-    /// When it was last edited, which restarts the counting of its checks.
+    /// When the monitor was last edited. An edit resets its check counters.
     pub revised_at: Option<Timestamp>,
-    /// Its failures are scattered, so a recovery may be chance.
+    /// Whether failures are intermittent, in which case an apparent recovery may be a coincidence.
     pub is_in_doubt: bool,
     /// See [`Candidate::failed_at`].
     pub failed_at: Option<Timestamp>,
-    /// Addresses that it was last reached at.
+    /// The IP addresses at which the target was last reached.
     pub addresses: BTreeSet<String>,
-    /// SHA-256 of its certificate, if the failure is about it.
+    /// SHA-256 fingerprint of the target's certificate, if the failure concerns the certificate.
     pub certificate: Option<String>,
-    /// The end of what a failed job wrote.
+    /// The tail of a failed job's output.
     pub output: Option<String>,
 }
 
-/// The last time that a monitor was down by its quorum.
+/// A monitor's most recent outage that reached the quorum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LastDown {
-    /// Its incident is open and down by its quorum.
+    /// Whether the incident is open and a quorum of regions still reports the monitor as down.
     pub pages_now: bool,
-    /// When that incident resolved. `None` while it is open, even below the quorum.
+    /// When the incident was resolved, or `None` while it is open, even if below the quorum.
     pub over_at: Option<Timestamp>,
 }
 
-/// A monitor that others depend on.
+/// The stored state of a monitor that other monitors depend on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ParentFacts {
     pub verdict: Verdict,
     pub since: Timestamp,
     pub confirmation: Option<Last>,
     pub down: Option<LastDown>,
-    /// When a region last saw it healthy.
+    /// When a region last reported the monitor as healthy.
     pub seen_at: Option<Timestamp>,
 }
 
 impl ParentFacts {
-    /// The state of the monitor, for those that depend on it.
+    /// Returns the monitor's state as it affects dependent monitors.
     pub fn state(&self) -> ParentState {
         match (
             self.verdict,
@@ -140,7 +141,7 @@ impl ParentFacts {
             self.confirmation.filter(|confirmation| confirmation.active),
         ) {
             (Verdict::Down, ..) => ParentState::Down,
-            // Its results are too old, but nobody has seen it healthy since.
+            // The results went stale during an outage, and no region has reported a recovery since.
             (Verdict::Unknown, Some(down), _) if down.pages_now => {
                 ParentState::Lost { since: self.since }
             }
@@ -148,7 +149,8 @@ impl ParentFacts {
             (_, _, Some(confirmation)) => ParentState::Confirming {
                 until: confirmation.asked_at.saturating_add(CONFIRMING_MS),
             },
-            // While its incident is open below the quorum, it is healthy since the verdict changed.
+            // If the incident is still open below the quorum, treat the verdict change as the
+            // recovery time.
             (_, Some(down), None) => ParentState::Well {
                 since: down.over_at.unwrap_or(self.since),
                 seen_at: self.seen_at,
@@ -161,7 +163,7 @@ impl ParentFacts {
 }
 
 impl PagingSnapshot {
-    /// The planner's input, without [`Input::population`].
+    /// Builds the planner's input, leaving [`Input::population`] empty.
     pub fn input(&self, now: Timestamp) -> Input {
         let mut waiting: BTreeMap<IncidentId, Vec<Waiting>> = BTreeMap::new();
         for intent in &self.intents {
@@ -170,10 +172,12 @@ impl PagingSnapshot {
             let of_incident = waiting.entry(intent.incident_id).or_default();
             of_incident.push(Waiting { due_at, ..intent.waiting });
         }
+
         let collected =
             (self.intents.iter()).filter(|it| it.suppression_reason.as_deref() == Some(GATHERS));
         let collected: BTreeSet<IncidentId> = collected.map(|it| it.incident_id).collect();
         let has_waiting = waiting.keys().any(|id| self.incidents.contains_key(id));
+
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
             let mut waiting = waiting.remove(&incident.id).unwrap_or_default();
@@ -187,6 +191,7 @@ impl PagingSnapshot {
                 });
             }
         }
+
         let groups = self.groups.values().map(|(group, unresolved)| {
             let lead = self.incidents.get(&group.lead_incident_id);
             Group {
@@ -197,28 +202,31 @@ impl PagingSnapshot {
         Input { candidates, groups: groups.collect(), ..Input::default() }
     }
 
-    /// The monitor of an incident.
+    /// Returns the incident's monitor, if its subject is a monitor.
     pub fn monitor(&self, incident: &Incident) -> Option<&MonitorFacts> {
         self.monitors.get(&incident.monitor_id()?)
     }
 
-    /// What routes and suppressions match.
+    /// Returns the incident attributes that routes and suppressions are matched against.
     pub(super) fn facts(&self, incident: &Incident) -> Facts {
         let of_objective = || self.objectives.get(&incident.subject_id).map(|it| &it.labels);
         incident.facts(self.monitor(incident).map(|it| &it.spec.labels).or_else(of_objective))
     }
 
-    /// The channels that the incident's monitor or objective names.
+    /// Returns the channel names configured on the incident's monitor or SLO.
     pub(super) fn own_channels(&self, incident: &Incident) -> &[String] {
         let of_objective = || self.objectives.get(&incident.subject_id).map(|it| &*it.notify);
         self.monitor(incident).map(|it| &*it.spec.notify).or_else(of_objective).unwrap_or_default()
     }
 
-    /// The severity with which an incident is notified. An outage keeps it while it narrows.
+    /// Returns the severity to use in notifications. An outage keeps its severity as it narrows in
+    /// scope.
     pub(super) fn severity(&self, incident: &Incident, is_outage: bool) -> Severity {
-        match self.monitor(incident).filter(|_| is_outage) {
-            Some(monitor) => severity(Verdict::Down, Scope::Global, &monitor.spec.labels),
-            None => incident.severity,
+        match self.monitor(incident) {
+            Some(monitor) if is_outage => {
+                severity(Verdict::Down, Scope::Global, &monitor.spec.labels)
+            }
+            _ => incident.severity,
         }
     }
 
@@ -238,11 +246,14 @@ impl PagingSnapshot {
         let facts = self.facts(incident);
         let is_outage = incident.paged || waiting.iter().any(|waiting| !waiting.quiet);
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
-        // A silence that begins after an outage does not suppress its late notification.
+
+        // Match suppressions at the time of the failure, so that a silence starting after an outage
+        // doesn't suppress its late notification.
         let failed_at = incident.resolved_at.and(incident.ended_at()).map_or(now, |at| at.min(now));
         let group = incident.group_id.and_then(|id| self.groups.get(&id)).map(|(group, _)| group);
         let group = group.filter(|group| group.has_member(incident));
         let ids = [incident.id, group.map_or(incident.id, |group| group.lead_incident_id)];
+
         Candidate {
             severity: Some(self.severity(incident, is_outage)),
             notify_at: notify_after
@@ -308,7 +319,8 @@ impl PagingSnapshot {
         }
     }
 
-    /// Whether every region that has no data of the monitor is offline.
+    /// Returns `true` if the monitor has no data only because regions are offline, which is
+    /// reported by the regions' own incidents.
     fn is_notified_by_region(&self, incident: &Incident) -> bool {
         let mut without_data = incident.regions.iter().filter(|region| region.state == "unknown");
         incident.monitor_id().is_some()
@@ -318,20 +330,22 @@ impl PagingSnapshot {
     }
 }
 
-/// Whether it is a warning that began a short time ago.
+/// Returns `true` if the incident is an open warning that started recently.
 pub fn is_recent_warning(incident: &Incident, now: Timestamp) -> bool {
     (incident.verdict, incident.track, incident.resolved_at)
         == (Verdict::Degraded, Track::Verdict, None)
         && incident.started_at > now - RECENT_WARNING_MS
 }
 
-/// Whether the certificate of the target is worth looking up.
+/// Returns `true` if the incident's cause involves TLS, so the target's certificate should be
+/// looked up.
 pub fn is_about_certificate(incident: &Incident) -> bool {
     let cause = incident.cause.as_deref().unwrap_or_default();
     cause.starts_with("tls_") || cause.starts_with("certificate")
 }
 
-/// An outage that is over had failed for certain until the checks began that ended it.
+/// Returns the last time at which the monitor is known to have been failing. For a finished outage,
+/// this is when the checks that ended it started.
 fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timestamp> {
     match incident.ended_at() {
         _ if incident.verdict != Verdict::Down || monitor.spec.kind == Kind::Heartbeat => None,
@@ -341,13 +355,14 @@ fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timesta
 }
 
 fn recovers(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
-    // An incident that flaps stays open for another reason than its last region.
+    // Allow no time for late results if the incident is flapping, because it isn't being kept open
+    // by a slow region.
     let longest = LAST_REGION_MS + if incident.flaps { TimeDelta::ZERO } else { LAG_MS };
     let is_within = |at: Timestamp, ms: TimeDelta| {
         (TimeDelta::ZERO..recheck_ms(&monitor.spec) + ms).contains(&(now - at))
     };
     monitor.is_in_doubt
-        // After an edit, only the record knows how long the outage was.
+        // After an edit, the outage's duration is only known from the verdict history.
         || monitor.revised_at.is_some_and(|at| is_within(at, LAST_REGION_MS))
         || monitor.recovered_at.is_some_and(|at| {
             at - incident.started_at >= BLIP_MS && is_within(at, longest)
@@ -355,7 +370,8 @@ fn recovers(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool
 }
 
 fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
-    // A job runs in no region, and its target is only a description.
+    // Heartbeat monitors have nothing to group by: they run in no region, and their target is only
+    // a description.
     if monitor.spec.kind == Kind::Heartbeat {
         return Traits::default();
     }
@@ -375,8 +391,11 @@ fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
     }
 }
 
-/// Regions that see it down, if others see it healthy or there are no others. With a single region,
-/// nobody knows whether the target or the region's network fails, unless the target answered.
+/// Returns the regions that report the monitor as down, provided that other regions report it as
+/// healthy or there is only one region.
+///
+/// With a single region, a target failure can't be distinguished from a failure of the region's
+/// network, unless the target responded.
 fn failing_regions(incident: &Incident) -> BTreeSet<String> {
     let has_answered = incident.cause.as_deref().is_some_and(|it| ANSWERS.contains(&it));
     if incident.scope == Scope::Global && (incident.regions.len() > 1 || has_answered) {
@@ -391,23 +410,23 @@ fn ms(span: Duration) -> TimeDelta {
     TimeDelta::from_std(span)
 }
 
-/// All monitors of an organisation, to count how many share a cause.
+/// Data on all of an organisation's monitors, used to count how many share a cause.
 #[derive(Debug, Clone, Default)]
 pub struct Neighbours {
-    /// If they are a sample: how many monitors each stands for.
+    /// The number of monitors that each entry represents, if the data is a sample.
     pub weight: Option<u32>,
     /// When each monitor was last seen healthy.
     pub healthy: BTreeMap<MonitorId, Timestamp>,
-    /// Addresses that each was last reached at.
+    /// The IP addresses at which each monitor's target was last reached.
     pub addresses: BTreeMap<MonitorId, BTreeSet<String>>,
-    /// The regions that check each.
+    /// The regions that check each monitor.
     pub regions: BTreeMap<MonitorId, BTreeSet<String>>,
 }
 
-/// The causes whose population matters. For each, how many incidents share it and when the first of
-/// them began.
+/// Returns the causes whose monitors need to be counted, each with its incident count and earliest
+/// start time.
 pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
-    // Only an opening can form a group.
+    // Skip the counting unless an incident is opening, because nothing else can form a group.
     let mut waiting = input.candidates.iter().flat_map(|one| &one.waiting);
     if waiting.any(|one| one.kind == NoticeKind::Opened) {
         shared(&input.candidates)
@@ -416,9 +435,11 @@ pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
     }
 }
 
-/// How many monitors share each cause: those that fail, and those that were seen healthy since the
-/// first of them failed. A monitor without a check since then does not count. In the first seconds
-/// of an outage, that is nearly every monitor.
+/// Counts the monitors that share each cause, and are either failing or have been healthy since the
+/// first failure.
+///
+/// Monitors that haven't been checked since then are excluded. In the first seconds of an outage,
+/// that is nearly every monitor.
 pub fn population(
     wanted: &BTreeMap<Cause, (u32, Timestamp)>,
     neighbours: &Neighbours,
@@ -433,6 +454,7 @@ pub fn population(
             *counts.entry(cause.clone()).or_default() += neighbours.weight.unwrap_or(1);
         }
     };
+
     for (monitor, addresses) in &neighbours.addresses {
         let networks: BTreeSet<String> =
             addresses.iter().filter_map(|address| network_of(address)).collect();
@@ -442,6 +464,7 @@ pub fn population(
             count(&cause, monitor);
         }
     }
+
     let regional = wanted.keys().filter(|cause| cause.kind == CauseKind::Region);
     for cause in regional {
         for (monitor, regions) in &neighbours.regions {

@@ -1,4 +1,4 @@
-//! Decides what one incident needs now.
+//! Determines the next notification step for a single incident.
 
 use super::cause::has_parent_as_cause;
 use super::parents::Graph;
@@ -9,25 +9,25 @@ use crate::notification::suppression::SuppressionKind;
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 
-/// How long a notification waits until the only region of a monitor has checked another target, ms.
+/// Maximum time that a notification waits for a monitor's only region to check another target.
 const REGION_UNSEEN_MS: TimeDelta = TimeDelta::from_secs(30);
 
-/// Why the notification of a quorum is not sent.
+/// Explanation recorded when an outage notification is dropped because the quorum was lost.
 pub const QUORUM_ENDED: &str = "it fell below its quorum before the notification was due";
 
 const SUPPRESSED: &str = "it was over while the notification was suppressed";
 
-/// What one incident needs now.
+/// The next notification step for an incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Stage<'a> {
-    /// Nothing is due.
+    /// No notification is due.
     Rests,
-    /// Its opening is not due yet and nothing suppresses it, or it waits for another check of its
-    /// only region.
+    /// The outage isn't suppressed, but its announcement isn't due yet or is waiting for another
+    /// check from the monitor's only region.
     OpensSoon,
-    /// The same for a warning, which another one may take into its group.
+    /// The warning isn't due yet, but may be announced early in another warning's group.
     WarnsSoon,
-    /// Its beginning is announced, and also its end if it is `over`.
+    /// Announce the incident, together with its resolution if it is already `resolved`.
     Opens {
         event: i64,
         quiet: bool,
@@ -45,9 +45,10 @@ pub(super) enum Stage<'a> {
     Done {
         why: &'static str,
     },
-    /// It fell below the quorum, so only low-priority notifications may follow.
+    /// The failure dropped below the quorum, so only low-priority notifications may follow.
     Shrank,
-    /// `down`: the parent that is down.
+    /// The notification is delayed. `down_parent` is set if the cause is a parent monitor that is
+    /// down.
     Suppressed {
         until: Timestamp,
         reason: SuppressionReason,
@@ -56,16 +57,19 @@ pub(super) enum Stage<'a> {
     },
 }
 
-/// What `candidate` needs at `now`.
+/// Returns the next notification step for `candidate` at `now`.
 pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timestamp) -> Stage<'a> {
     let find = |kind, quiet| {
         let mut all = candidate.waiting.iter();
         all.find(|waiting: &&Waiting| waiting.kind == kind && waiting.quiet == quiet)
     };
-    // Only the record shows whether a suppression covered the whole outage.
+
+    // Wait for the verdict history, which is needed to tell whether a suppression covered the whole
+    // outage.
     if end_waits(candidate, now) {
         return Stage::Rests;
     }
+
     let ended = end_of(candidate);
     if let Some(opening) = find(NoticeKind::Opened, false) {
         return opens(candidate, *opening, ended, graph, now);
@@ -76,6 +80,7 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timest
             None => Stage::Ends { event: ended.event_number, quiet: ended.quiet },
         };
     }
+
     if let Some(widened) = find(NoticeKind::Widened, false) {
         return match by_suppression(candidate, now) {
             _ if widened.due_at > now => Stage::Rests,
@@ -85,6 +90,7 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timest
             None => Stage::Widens { event: widened.event_number, quiet: false },
         };
     }
+
     if let Some(opening) = find(NoticeKind::Opened, true) {
         return match quietly(candidate, *opening, graph, now) {
             stage if opening.due_at <= now => stage,
@@ -96,7 +102,8 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timest
             _ => Stage::Rests,
         };
     }
-    // Certificates and other subjects than monitors widen without a quorum.
+
+    // Certificate incidents and subjects other than monitors can escalate without a quorum.
     match find(NoticeKind::Widened, true).filter(|widened| widened.due_at <= now) {
         Some(widened) => by_suppression(candidate, now)
             .unwrap_or(Stage::Widens { event: widened.event_number, quiet: true }),
@@ -104,7 +111,8 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timest
     }
 }
 
-/// Whether it has an end that is not due, mostly because it waits for the record.
+/// Returns `true` if the candidate has a resolution intent that isn't due yet, usually because it
+/// is waiting for the verdict history.
 pub(super) fn end_waits(candidate: &Candidate, now: Timestamp) -> bool {
     end_of(candidate).is_some_and(|end| end.due_at > now)
 }
@@ -124,6 +132,7 @@ fn opens<'a>(
     let over = ended.is_some() || candidate.resolved;
     let suppressed_stage =
         || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
+
     if over {
         if candidate.was_covered {
             return Stage::Done { why: SUPPRESSED };
@@ -141,16 +150,19 @@ fn opens<'a>(
             (None, None) => Stage::Done { why: "it ended before the notification was due" },
         };
     }
+
     let stage = match candidate.verdict {
         Verdict::Down => (suppressed_stage().or_else(|| by_length(candidate, now)))
             .or_else(|| by_region(candidate, now)),
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(not_fresh(now)),
-        // People know of the failure of its group or its parent, so its end is no news.
+        // Wait for the regions to recover, unless a parent may be the cause. Users already know
+        // about the parent's or the group's failure in that case.
         _ if candidate.recovers && !has_parent_as_cause(candidate) => {
             Some(waits_for_votes("its regions are recovering", now))
         }
         _ => Some(Stage::Shrank),
     };
+
     match stage {
         None if due => Stage::Opens { event: opening.event_number, quiet: false, over: false },
         None | Some(Stage::OpensSoon) => Stage::OpensSoon,
@@ -174,6 +186,7 @@ fn quietly<'a>(
     if candidate.notified_by_region {
         return Stage::Done { why: "the notification about its region includes it" };
     }
+
     let suppressed_stage =
         by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
     suppressed_stage.or_else(|| by_length(candidate, now)).unwrap_or(Stage::Opens {
@@ -192,8 +205,8 @@ fn by_parent<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timestamp) ->
     })
 }
 
-/// If only one region checks a monitor, the region's own network may have failed. Its next check of
-/// another target shows that. Monitors that fail meanwhile are in the same notification.
+/// Delays a single-region monitor until its region has checked another target, which shows whether
+/// the region's own network has failed. Monitors that fail in the meantime share the notification.
 fn by_region(candidate: &Candidate, now: Timestamp) -> Option<Stage<'static>> {
     let unseen = candidate.others_healthy_at.is_some_and(|at| at < candidate.started_at);
     (unseen && now - candidate.started_at < REGION_UNSEEN_MS).then_some(Stage::OpensSoon)

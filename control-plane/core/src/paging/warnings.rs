@@ -1,7 +1,7 @@
-//! Lets a warning wait for others with its cause.
+//! Delays a warning so that it can be grouped with other warnings that have the same cause.
 //!
-//! No confirmation checks hurry a warning. So monitors with one cause turn degraded over a whole
-//! interval, which is longer than the group wait.
+//! Warnings don't trigger confirmation checks, so monitors with a common cause become degraded over
+//! a whole check interval, which is longer than the group wait.
 
 use super::cause::{Cause, CauseKind, causes, together};
 use super::{Candidate, Input};
@@ -9,22 +9,23 @@ use crate::correlation::Verdict;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 
-/// How long a warning waits for others at most, ms.
+/// Maximum time that a warning waits for related warnings.
 const GATHER_MS: TimeDelta = TimeDelta::from_mins(2);
-/// Why it waits.
+/// Explanation recorded while a warning waits for related warnings.
 pub(super) const GATHERS: &str = "other warnings with its cause may follow";
 
 impl Candidate {
-    /// Whether it is a warning by a quorum of regions, or one of a certificate.
+    /// Returns `true` for an open warning, raised either by a quorum of regions or by a
+    /// certificate.
     pub(super) fn is_degraded(&self) -> bool {
-        // Only the warning of a certificate has no host.
+        // Certificate warnings are the only candidates that have a certificate but no host.
         let is_of_certificate = self.traits.certificate.is_some() && self.traits.host.is_none();
         let warns = self.verdict == Verdict::Degraded || is_of_certificate;
         warns && !self.paged && !self.resolved
     }
 }
 
-/// The warnings of an organisation, by what they may share.
+/// An organisation's warnings, indexed by possible cause.
 pub(super) struct Warnings<'a>(BTreeMap<Cause, Vec<&'a Candidate>>);
 
 impl<'a> Warnings<'a> {
@@ -39,7 +40,8 @@ impl<'a> Warnings<'a> {
         Self(by_cause)
     }
 
-    /// Until when `candidate` waits for others. It waits once, and only if it is not alone.
+    /// Returns the time until which `candidate` should wait for more warnings. A warning is delayed
+    /// at most once, and only if a related warning exists.
     pub(super) fn wait_of(&self, candidate: &Candidate, now: Timestamp) -> Option<Timestamp> {
         if candidate.verdict != Verdict::Degraded || candidate.is_collected {
             return None;

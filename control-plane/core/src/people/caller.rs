@@ -1,17 +1,17 @@
-//! Who makes a request: a person, or a program with an API token.
+//! The identity behind a request: either a user or an API token.
 
 use super::Role;
 use crate::client_address::Network;
 use crate::ids::{OrganisationId, SessionId, UserId};
 
-/// A signed-in caller, as the database knows them at the moment.
+/// An authenticated caller, as currently recorded in the database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Caller {
     pub organisation: OrganisationId,
-    /// The person, or the API token.
+    /// ID of the user or API token.
     pub user: UserId,
     pub role: Role,
-    /// The family of refresh tokens of this sign-in. A program has none.
+    /// ID of this session's refresh token family, or `None` for an API token.
     pub family: Option<SessionId>,
     pub network: Network,
 }

@@ -1,52 +1,52 @@
-//! Reads what a provider says of a person, from its ID token and from UserInfo.
+//! Parses an identity provider's claims from the ID token and the UserInfo response.
 //!
-//! Claims are JSON values, because a setting names the claim with the groups, and because providers
-//! give the same claim different types.
+//! Claims are handled as untyped JSON, because the name of the groups claim is configurable and
+//! providers use different types for the same claim.
 
 use serde_json::Value;
 
-/// What the provider says of a person.
+/// An identity provider's claims about a user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claims {
     pub address: Option<Address>,
-    /// Google's `hd`: the domain of the company that manages the account.
+    /// Google's `hd` claim: the domain of the company that manages the account.
     pub hosted_domain: Option<String>,
     pub groups: Groups,
 }
 
-/// An e-mail address in lower case. Its form is not checked.
+/// A lowercased email address whose syntax has not been validated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Address {
     pub text: String,
     pub proof: Proof,
 }
 
-/// Whether the provider knows that the address belongs to the person.
+/// Whether the provider has verified that the email address belongs to the user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
     Verified,
-    /// The provider does not say.
+    /// The provider didn't report whether the address is verified.
     Unstated,
     Unverified,
-    /// It is a user name in the form of an address.
+    /// The value is a username that looks like an email address.
     UserName,
 }
 
-/// The groups of a person.
+/// The user's group memberships, as reported by the provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Groups {
     Listed(Vec<String>),
-    /// There is no such claim. Many providers leave out an empty list.
+    /// The claim is missing. Many providers omit an empty list.
     Absent,
-    /// Entra ID leaves out a list of more than 200 groups.
+    /// The list was omitted because of its size, as Entra ID does above 200 groups.
     TooMany,
-    /// The answer that may have them did not arrive.
+    /// The response that might contain the groups couldn't be fetched.
     Unavailable,
 }
 
 impl Claims {
-    /// Reads `sources`, of which the first one that has a claim counts. `is_complete` says whether
-    /// they are all that the provider has.
+    /// Parses `sources`, taking each claim from the first source that contains it. `is_complete`
+    /// indicates whether all of the provider's sources were fetched.
     pub fn read(sources: &[Value], groups_claim: &str, is_complete: bool) -> Self {
         let is_overage = |source: &Value| {
             source["_claim_names"].get(groups_claim).is_some()
@@ -71,7 +71,8 @@ fn address(sources: &[Value]) -> Option<Address> {
         let text = names.find(|name| name.contains('@'))?;
         return Some(Address { text, proof: Proof::UserName });
     };
-    // A source vouches only for the address that it names.
+
+    // Only use the verification flag from a source that contains the same address.
     let mut naming = sources.iter().filter(|source| text(source, "email").as_ref() == Some(&email));
     let stated = |source: &Value| flag(&source["email_verified"]).or(flag(&source["xms_edov"]));
     let proof = match naming.find_map(stated) {
@@ -82,19 +83,21 @@ fn address(sources: &[Value]) -> Option<Address> {
     Some(Address { text: email, proof })
 }
 
-/// `claim` is a name, or a path such as `realm_access.roles`. Auth0's names contain dots too.
+/// Parses the groups in `claim`, which is a claim name or a path such as `realm_access.roles`. The
+/// literal name is tried first, because Auth0's claim names contain dots.
 fn groups(source: &Value, claim: &str) -> Option<Vec<String>> {
     let nested = || claim.split('.').try_fold(source, |value, name| value.get(name));
     match source.get(claim).or_else(nested)? {
         Value::Array(list) => Some(list.iter().filter_map(Value::as_str).map(Into::into).collect()),
         Value::String(group) => Some(vec![group.clone()]),
-        // Zitadel has a key for each role.
+        // Zitadel sends an object with one key per role.
         Value::Object(roles) => Some(roles.keys().cloned().collect()),
         Value::Null | Value::Bool(_) | Value::Number(_) => None,
     }
 }
 
-/// Only ASCII letters change their case: the Kelvin sign must not become a `k`.
+/// Returns a string claim, trimmed and lowercased. Only ASCII is lowercased, so that the Kelvin
+/// sign can't become a `k`.
 fn text(source: &Value, claim: &str) -> Option<String> {
     let text = source[claim].as_str()?.trim();
     (!text.is_empty()).then(|| text.to_ascii_lowercase())

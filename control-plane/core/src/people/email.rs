@@ -1,28 +1,30 @@
-//! E-mail addresses with which people sign in.
+//! Validation of the email addresses that users sign in with.
 //!
-//! Checks only what mail and the database need: one `@`, a plausible domain, printable ASCII, and
-//! the length. Only a message can show whether an address belongs to somebody. Addresses are stored
-//! and compared in lower case.
+//! Only the requirements of email delivery and the database are checked: a single `@`, a plausible
+//! domain, printable ASCII and the length. Ownership can only be verified by sending a message.
+//! Addresses are stored and compared in lower case.
 
 use hyperverge_protocol::problem::FieldProblem;
 
-/// The longest path in RFC 5321, without its angle brackets.
+/// The maximum path length in RFC 5321, excluding the angle brackets.
 const EMAIL_BYTES: usize = 254;
 const LOCAL_BYTES: usize = 64;
 
 const RULE: &str = "must be an e-mail address such as name@example.com, at most 254 characters";
 
-/// Checks `text` and returns the form that is stored and compared.
+/// Validates an email address and returns the canonical form used for storage and comparison.
 pub fn normalise(text: &str) -> Result<String, FieldProblem> {
     let problem = || FieldProblem::new("email", RULE);
     let text = text.trim();
     let (local, domain) = text.rsplit_once('@').ok_or_else(problem)?;
+
     let plain = text.bytes().all(|b| b.is_ascii_graphic() && !b"\"(),:;<>[]\\".contains(&b));
     let local_fits = (1..=LOCAL_BYTES).contains(&local.len())
         && !local.contains('@')
         && !local.starts_with('.')
         && !local.ends_with('.')
         && !local.contains("..");
+
     if plain && text.len() <= EMAIL_BYTES && local_fits && is_domain(domain) {
         Ok(text.to_ascii_lowercase())
     } else {
@@ -30,7 +32,7 @@ pub fn normalise(text: &str) -> Result<String, FieldProblem> {
     }
 }
 
-/// Whether an address can have this domain.
+/// Returns `true` if `domain` is valid as the domain of an email address.
 pub fn is_domain(domain: &str) -> bool {
     domain.split('.').all(|label| {
         (1..=63).contains(&label.len())
@@ -53,6 +55,7 @@ mod tests {
         ] {
             assert_eq!(normalise(text).expect(text), stored);
         }
+
         let long = format!("{}@example.com", "a".repeat(65));
         for text in [
             "",

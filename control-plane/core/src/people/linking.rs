@@ -1,25 +1,27 @@
-//! Decides whether an address links a person of the provider to an existing account.
+//! Decides whether an SSO identity is linked to an existing account with the same email address.
 //!
-//! Many providers let people choose their address, so only a verified one links. Format 2 did not
-//! mark the accounts that the provider created. So for a limited time, an address also links such
-//! an older account if the provider does not say whether it is verified.
+//! Many providers let users choose their address, so linking normally requires a verified address.
+//! However, format 2 didn't mark the accounts that were created through SSO. For a limited time,
+//! such a legacy account is also linked if the provider doesn't report whether the address is
+//! verified.
 
 use super::{Claims, Decision, Groups, Membership, Policy, Proof, Refusal, Role, RoleSource};
 use crate::time::Timestamp;
 
-/// An account of the provider's organisation that has the address, and is not linked.
+/// An unlinked account in the provider's organisation whose email address matches the claims.
 #[derive(Debug, Clone, Copy)]
 pub struct LocalAccount {
     pub role: Role,
     pub has_second_factor: bool,
-    /// Whether an older account is known to have its own password.
+    /// Whether a legacy account is known to have its own password.
     pub had_password: bool,
-    /// Only an older account has it: the end of the time in which an unproven address links it.
+    /// Deadline for linking without a verified address. Only set for legacy accounts.
     pub link_until: Option<Timestamp>,
 }
 
 impl Policy {
-    /// [`Decision::Admit`] and [`Decision::Revoke`] both link the account.
+    /// Decides whether to link `account` to the identity in `claims`. Both
+    /// [`AccessDecision::Allow`] and [`AccessDecision::Revoke`] link the account.
     pub fn link_by_address(
         &self,
         claims: &Claims,
@@ -34,13 +36,16 @@ impl Policy {
         if account.has_second_factor || !(is_verified || is_in_transition) {
             return Decision::Refuse(Refusal::NotLinked);
         }
+
         let is_older = account.link_until.is_some();
         let uses_groups = !self.groups.is_empty();
-        // The role of an older account may come from a group that the person has lost since.
+        // Don't carry over a legacy account's role if groups are in use, because it may come from a
+        // group that the user has since left.
         let keeps_role = is_verified && !(is_older && uses_groups) || account.role == Role::Owner;
+
         let as_newcomer = self.judge(claims, None);
         match as_newcomer {
-            // An owner too needs an allowed domain to be linked.
+            // Linking requires an allowed domain, even for an owner.
             Decision::Revoke(Refusal::Domain) | Decision::Refuse(Refusal::Domain) => {
                 Decision::Refuse(Refusal::Domain)
             }
@@ -54,7 +59,8 @@ impl Policy {
             }
             _ if keeps_role => self
                 .judge(claims, Some(Membership { role: account.role, source: RoleSource::Admin })),
-            // A person who uses a password loses nothing by trying the provider.
+            // Deny rather than revoke, so that a user with a password can't lose access by trying
+            // SSO.
             Decision::Revoke(why) if account.had_password || !uses_groups => Decision::Refuse(why),
             _ => as_newcomer,
         }
@@ -86,6 +92,7 @@ mod tests {
         let (not_linked, no_role) = (Refuse(Refusal::NotLinked), Refusal::NoRole);
         let (yes, no, dev, other) = (json!(true), json!(false), json!(["dev"]), json!(["x"]));
         let none = Value::Null;
+
         for (verified, groups, account, expected) in [
             (&yes, &dev, LOCAL, editor),
             (&yes, &none, LOCAL, kept(Role::Admin)),

@@ -1,12 +1,12 @@
-//! People: their roles, and whom a sign-in provider admits.
+//! Users, roles and the access rules for single sign-on (SSO).
 //!
-//! | question | module |
+//! | Purpose | Item |
 //! |---|---|
-//! | who makes a request? | [`Caller`] |
-//! | is their address or their code valid? | [`email`], [`second_factor`] |
-//! | what does the provider say of a person? | [`Claims`] |
-//! | which role do they have? | [`Policy::judge`] |
-//! | may their address link an existing account? | [`Policy::link_by_address`] |
+//! | Identifying who made a request | [`Caller`] |
+//! | Validating email addresses and 2FA codes | [`email`], [`second_factor`] |
+//! | Parsing the identity provider's claims | [`Claims`] |
+//! | Assigning a role | [`AccessPolicy::evaluate`] |
+//! | Linking an existing account by email address | [`AccessPolicy::link_by_email`] |
 
 pub mod email;
 pub mod second_factor;

@@ -1,29 +1,29 @@
-//! Decides which role the provider gives a person, at a sign-in and at the daily check.
+//! Determines an SSO user's role, at sign-in and during the daily check.
 //!
-//! | the person | gets |
+//! | User | Result |
 //! |---|---|
-//! | is an owner | stays an owner |
-//! | is outside the allowed domains | no access |
-//! | has groups with a role | the highest of these roles |
-//! | has a role that an admin gave | keeps it |
-//! | otherwise | the default role, or no access |
+//! | Is an owner | Remains an owner |
+//! | Is outside the allowed domains | No access |
+//! | Belongs to groups that map to roles | The highest of those roles |
+//! | Has a role assigned by an admin | Keeps that role |
+//! | Any other user | The default role, or no access |
 
 use super::{Claims, Groups, Proof, Refusal, Role};
 use crate::words::words;
 
-/// The settings of `[oidc]` that decide about access.
+/// The `[oidc]` settings that control access.
 #[derive(Debug, Clone, Default)]
 pub struct Policy {
     pub groups: Vec<(String, Role)>,
     pub default_role: Option<Role>,
-    /// In lower case. Empty: every domain.
+    /// Allowed email domains, in lower case. An empty list allows every domain.
     pub domains: Vec<String>,
-    /// Anybody can open a private Google account with the address of a company. Only `hd` shows
-    /// that the company manages the account.
+    /// Whether the `hd` claim is required. Anyone can create a personal Google account with a
+    /// company address, and only `hd` proves that the company manages the account.
     pub needs_hosted_domain: bool,
 }
 
-/// Who gave a person their role.
+/// How a user's role was assigned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RoleSource {
     Group,
@@ -32,38 +32,43 @@ pub enum RoleSource {
 }
 words!(RoleSource, "source of a role", Group = "group", Default = "default", Admin = "admin");
 
-/// A role, and who gave it.
+/// A user's role and how it was assigned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Membership {
     pub role: Role,
     pub source: RoleSource,
 }
 
-/// What follows from the provider's claims.
+/// The result of evaluating a provider's claims against the access policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Decision {
     Admit(Membership),
-    /// The person's access ends.
+    /// Revokes the user's existing access.
     Revoke(Refusal),
-    /// No sign-in, and nothing else changes.
+    /// Rejects this sign-in without changing the account.
     Refuse(Refusal),
 }
 
 impl Policy {
-    /// Judges a person who has the membership `present`, or no account.
+    /// Evaluates a user's claims. `current` is the user's membership, or `None` if they have no
+    /// account.
     pub fn judge(&self, claims: &Claims, present: Option<Membership>) -> Decision {
         if let Some(owner) = present.filter(|present| present.role == Role::Owner) {
             return Decision::Admit(owner);
         }
+
         match self.allows_domain(claims) {
             Some(false) => return Decision::Revoke(Refusal::Domain),
             None if present.is_none() => return Decision::Refuse(Refusal::Domain),
-            // A member has shown the domain before.
+            // An existing member has already proved their domain, so inconclusive claims are
+            // accepted.
             Some(true) | None => {}
         }
+
         if let Some(role) = self.role_of_groups(&claims.groups) {
             return Decision::Admit(Membership { role, source: RoleSource::Group });
         }
+
         let unknown = match claims.groups {
             _ if self.groups.is_empty() => None,
             Groups::TooMany => Some(Refusal::TooManyGroups),
@@ -85,7 +90,8 @@ impl Policy {
         self.groups.iter().filter(|(group, _)| theirs.contains(group)).map(|(_, role)| *role).max()
     }
 
-    /// `None` if the claims do not prove an allowed domain, and name no other.
+    /// Returns whether the user's domain is allowed, or `None` if the claims neither prove an
+    /// allowed domain nor contain a different one.
     fn allows_domain(&self, claims: &Claims) -> Option<bool> {
         if self.domains.is_empty() {
             return Some(true);
@@ -93,6 +99,7 @@ impl Policy {
         if let Some(domain) = &claims.hosted_domain {
             return Some(self.domains.contains(domain));
         }
+
         let address = claims.address.as_ref()?;
         let (_, domain) = address.text.rsplit_once('@')?;
         let is_allowed = !self.needs_hosted_domain && self.domains.iter().any(|one| one == domain);
@@ -118,6 +125,7 @@ mod tests {
             [RoleSource::Group, RoleSource::Default, RoleSource::Admin].map(of);
         let groups = vec![("dev".to_owned(), Editor), ("ops".to_owned(), Admin)];
         let overage = json!({ "hasgroups": true });
+
         for (default_role, said, present, expected) in [
             (None, json!({ "groups": ["dev", "ops"] }), None, Admit(group(Admin))),
             (None, json!({ "groups": ["dev"] }), Some(hand(Admin)), Admit(group(Editor))),
@@ -164,6 +172,7 @@ mod tests {
         assert!(!admits(&policy, json!({ "email": "ann@not-example.com" })));
         assert!(!admits(&policy, json!({ "email": "ann@example.com", "email_verified": false })));
         assert!(!admits(&policy, json!({ "email": "ann@example.com", "hd": "example.org" })));
+
         policy.needs_hosted_domain = true;
         assert!(!admits(&policy, private));
         assert!(admits(&policy, json!({ "email": "ann@alias.example", "hd": "Example.com" })));

@@ -1,6 +1,7 @@
-//! Why a person of the provider gets no access. The sign-in page and the audit log show the text.
+//! Reasons for denying access to an SSO user. The messages appear on the sign-in page and in the
+//! audit log.
 
-/// A reason, with its remedy.
+/// The reason that an SSO sign-in was denied. The message suggests how to fix the problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     #[error("none of your groups may use HyperVerge; ask for a role")]

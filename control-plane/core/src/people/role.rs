@@ -1,29 +1,30 @@
-//! Roles: what a person or program may do in their organisation.
+//! Roles, which determine what a user or API token may do in an organisation.
 
 use serde::{Deserialize, Serialize};
 
-/// Roles in rising order; each may do all that the ones before it may.
+/// A role, listed from least to most privileged. Each role includes the permissions of the roles
+/// before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Reads everything but secrets.
+    /// Can read everything except secrets.
     Viewer,
-    /// Changes monitors and channels, acknowledges incidents.
+    /// Can edit monitors and channels, and acknowledge incidents.
     Editor,
-    /// Changes the fleet: regions, agents, enrolment tokens.
+    /// Can manage regions, agents and enrolment tokens.
     Admin,
     /// Owns the organisation.
     Owner,
 }
 
-/// The text is not a role that this version knows.
+/// Error returned when parsing a role that this version doesn't recognise.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a role: owner, admin, editor or viewer")]
 pub struct UnknownRole(String);
 
 impl Role {
-    /// The word in the database and in tokens.
+    /// Returns the string form used in the database and in tokens.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Viewer => "viewer",

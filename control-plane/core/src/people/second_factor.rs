@@ -1,4 +1,4 @@
-//! Codes of an authenticator (RFC 6238), and recovery codes for when it is lost.
+//! Two-factor authentication: TOTP codes (RFC 6238), and recovery codes for a lost authenticator.
 
 use crate::time::Timestamp;
 use rand::RngExt;
@@ -7,11 +7,11 @@ use totp_rs::{Builder, Secret, Totp};
 
 const SECRET_BYTES: usize = 20;
 const RECOVERY_CODES: usize = 10;
-/// Letters and digits that people do not confuse.
+/// Characters used in recovery codes, excluding those that are easily confused.
 const LETTERS: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 const RECOVERY_CHARS: usize = 10;
 
-/// The secret that the person's authenticator also has.
+/// The TOTP secret shared with the user's authenticator app.
 #[derive(Debug, Clone)]
 pub struct SecondFactor(Vec<u8>);
 
@@ -29,19 +29,20 @@ impl SecondFactor {
         &self.0
     }
 
-    /// The secret as text, to type it into an authenticator.
+    /// Encodes the secret as Base32, for manual entry into an authenticator app.
     pub fn text(&self) -> String {
         Secret::from(self.0.clone()).to_base32()
     }
 
-    /// The secret as a URL, for a QR code.
+    /// Returns the `otpauth://` URL to encode in a QR code.
     pub fn url(&self, email: &str) -> String {
         let account = url::form_urlencoded::byte_serialize(email.as_bytes()).collect::<String>();
         format!("otpauth://totp/HyperVerge:{account}?secret={}&issuer=HyperVerge", self.text())
     }
 
-    /// The step of `code`, if it is valid at the moment. A code works once, so the caller must
-    /// accept only steps after the last one.
+    /// Returns the TOTP time step of `code` if the code is currently valid.
+    ///
+    /// Codes are single-use, so the caller must only accept a step later than the last one used.
     pub fn step(&self, code: &str, wall_ms: Timestamp) -> Option<i64> {
         let digits: String = code.chars().filter(|one| !one.is_whitespace()).collect();
         let seconds = u64::try_from(wall_ms.as_secs()).ok()?;
@@ -54,7 +55,7 @@ impl SecondFactor {
     }
 }
 
-/// New recovery codes. Each replaces the authenticator for one sign-in.
+/// Generates recovery codes, each of which can replace the authenticator for one sign-in.
 pub fn recovery_codes(rng: &mut impl rand::Rng) -> Vec<String> {
     let mut code = || {
         let letter = |_| char::from(LETTERS[rng.random_range(0..LETTERS.len())]);
@@ -63,8 +64,8 @@ pub fn recovery_codes(rng: &mut impl rand::Rng) -> Vec<String> {
     (0..RECOVERY_CODES).map(|_| code()).collect()
 }
 
-/// The hash under which a recovery code is stored. A fast hash is enough: anyone with the database
-/// has more than these codes.
+/// Hashes a recovery code for storage. A fast hash is sufficient, because anyone who can read the
+/// database already has more access than the codes would grant.
 pub fn recovery_hash(code: &str) -> Vec<u8> {
     let plain: String = code.chars().filter(char::is_ascii_alphanumeric).collect();
     Sha256::digest(plain.to_ascii_lowercase()).to_vec()
@@ -77,7 +78,7 @@ mod tests {
     use rand::SeedableRng;
     use rand::rngs::StdRng;
 
-    /// RFC 6238, appendix B, shortened to six digits.
+    /// Uses the test vectors from RFC 6238, appendix B, truncated to six digits.
     #[test]
     fn codes_are_those_of_the_rfc() {
         let factor = SecondFactor::from_bytes(b"12345678901234567890".to_vec());

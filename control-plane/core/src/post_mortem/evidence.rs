@@ -1,22 +1,24 @@
-//! Writes the evidence of an incident: a failed check with its answer, beside a successful one.
+//! Renders the evidence section, which compares a failed check and its response with a successful
+//! check.
 
 use super::markdown::{head, inline, quote, row};
 
-/// A failed check and a successful one, as texts.
+/// A failed check and a successful check, formatted for display.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Evidence {
-    /// No region was healthy, so the successful check is from before the failure.
+    /// Whether the successful check predates the failure, because no region was healthy during the
+    /// incident.
     pub is_healthy_earlier: bool,
-    /// The name of each fact, and its value in the failed and in the successful check.
+    /// Table rows, each with a label and the values from the failed and successful checks.
     pub facts: Vec<(&'static str, [String; 2])>,
-    /// Names and values of the failed answer's headers.
+    /// Header names and values from the failed response.
     pub headers: Vec<(String, String)>,
-    /// The beginning of the failed answer.
+    /// The start of the failed response's body.
     pub sample: Option<String>,
 }
 
 impl Evidence {
-    /// The names of the columns of [`Self::facts`].
+    /// Returns the column headings for [`Self::facts`].
     pub fn columns(&self) -> [&'static str; 3] {
         ["What", "Failed", if self.is_healthy_earlier { "Before the failure" } else { "Healthy" }]
     }
@@ -27,6 +29,7 @@ pub(super) fn section(evidence: &Evidence) -> String {
     for (name, [failed, healthy]) in &evidence.facts {
         text += &row([name, &inline(failed), &inline(healthy)]);
     }
+
     if !evidence.headers.is_empty() {
         text += "\n### Headers of the failed answer\n\n";
         text += &head(["Header", "Value"]);
@@ -34,6 +37,7 @@ pub(super) fn section(evidence: &Evidence) -> String {
             text += &row([&inline(name), &inline(value)]);
         }
     }
+
     if let Some(sample) = &evidence.sample {
         text += "\n### Beginning of the failed answer\n\n";
         text += &quote(sample);

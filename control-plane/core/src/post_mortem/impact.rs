@@ -1,4 +1,4 @@
-//! Writes the impact of an incident: what failed, where, and for how long.
+//! Renders the impact section: what failed, where and for how long.
 
 use super::markdown::{head, inline, row};
 use super::{Event, Record};
@@ -8,7 +8,7 @@ use crate::time::Timestamp;
 use crate::time_text::{elapsed, utc};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The worst verdict and scope, after "was" or "has been".
+/// Describes a verdict and scope as a phrase that can follow "was" or "has been".
 pub(super) fn worst(verdict: &str, scope: &str) -> String {
     let place = match scope {
         "local" => "in fewer regions than its quorum",
@@ -22,7 +22,8 @@ pub(super) fn worst(verdict: &str, scope: &str) -> String {
     }
 }
 
-/// The same for the widest scope in which it was down. An open incident has only its newest one.
+/// Describes the widest scope that the outage reached. This is derived from the events, because an
+/// open incident stores only its latest scope.
 pub(super) fn widest_outage(events: &[Event]) -> Option<String> {
     let down = events.iter().filter(|event| event.verdict == "down");
     let widest = down.max_by_key(|event| event.scope.parse::<Scope>().ok())?;
@@ -37,6 +38,7 @@ pub(super) fn section(record: &Record, now: Timestamp) -> String {
         Some((at, who)) => format!("{}, by {}", utc(*at), inline(who)),
         None => "by nobody".to_owned(),
     };
+
     for (what, is) in [
         ("State", inline(&record.state)),
         ("Severity", inline(&record.severity)),
@@ -49,16 +51,18 @@ pub(super) fn section(record: &Record, now: Timestamp) -> String {
     ] {
         text += &row([what, &is]);
     }
+
     text.push('\n');
     text += &over_time(record, now);
     text += &regions(&record.events);
     text
 }
 
-/// The verdicts and scopes over time.
+/// Renders a table of verdict and scope changes over time.
 fn over_time(record: &Record, now: Timestamp) -> String {
     let mut held: Vec<(Timestamp, &str, &str)> = Vec::new();
-    // A resolved event has the worst verdict and scope, not the last ones.
+    // Skip resolution events, because they record the worst verdict and scope rather than the
+    // latest.
     for event in
         record.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
     {
@@ -67,6 +71,7 @@ fn over_time(record: &Record, now: Timestamp) -> String {
             held.push((event.at, &event.verdict, &event.scope));
         }
     }
+
     let mut text =
         "### Verdict and scope\n\n".to_owned() + &head(["From", "Verdict", "Scope", "For"]);
     let until = held.iter().skip(1).map(|(at, ..)| *at).chain([record.resolved_at.unwrap_or(now)]);
@@ -77,7 +82,7 @@ fn over_time(record: &Record, now: Timestamp) -> String {
     text + "\n"
 }
 
-/// What one region saw during the incident.
+/// The failures that one region observed during the incident.
 #[derive(Default)]
 struct RegionImpact<'a> {
     from: Option<Timestamp>,
@@ -109,6 +114,7 @@ fn regions(events: &[Event]) -> String {
     if seen.is_empty() {
         return String::new();
     }
+
     let mut text = "### Regions\n\n".to_owned();
     text += &head(["Region", "Failed from", "Healthy from", "Saw", "Last message"]);
     for (region, seen) in seen {

@@ -1,26 +1,26 @@
-//! Writes Markdown (CommonMark with GitHub's tables) with texts from outside in it.
+//! Helpers for embedding untrusted text in Markdown (CommonMark with GitHub's tables).
 //!
-//! The answer of a target or the text of a person must appear as plain text. It must not become a
-//! heading, list, link, image, HTML, row or column. Pass every text that is not a literal through
-//! [`inline`] or [`quote`].
+//! A target's response or a user's comment must render as plain text, never as a heading, list,
+//! link, image, HTML, table row or column. Pass every non-literal string through [`escape_inline`]
+//! or [`block_quote`].
 
 use crate::notification::clean;
 
-/// A text within a line: one line of at most 300 characters, without markup.
+/// Escapes `text` for use within a line, reducing it to a single line of at most 300 characters.
 pub(super) fn inline(text: &str) -> String {
     escaped(&clean(text))
 }
 
-/// A text of several lines as a block of its own.
+/// Escapes multi-line `text` and formats it as a block quote.
 pub(super) fn quote(text: &str) -> String {
     let mut block = String::new();
     for line in text.lines() {
-        // Leading spaces would make a code block.
+        // Normalise whitespace, because leading spaces would start a code block.
         let line: String = line.chars().map(|c| if shown(c) { c } else { ' ' }).collect();
         let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
         block.push_str("> ");
         block.push_str(&line_start(&escaped(&line)));
-        // A hard break, so that lines stay lines.
+        // Use a hard line break, so that the renderer doesn't join the lines.
         block.push_str(if line.is_empty() { "\n" } else { "\\\n" });
     }
     match block.strip_suffix("\\\n") {
@@ -29,12 +29,12 @@ pub(super) fn quote(text: &str) -> String {
     }
 }
 
-/// A row of a table. Its cells must be escaped.
+/// Formats a table row. The cells must already be escaped.
 pub(super) fn row<const N: usize>(cells: [&str; N]) -> String {
     format!("| {} |\n", cells.join(" | "))
 }
 
-/// The head of a table.
+/// Formats a table's header and delimiter rows.
 pub(super) fn head<const N: usize>(names: [&str; N]) -> String {
     format!("{}|{}\n", row(names), " --- |".repeat(N))
 }
@@ -49,7 +49,8 @@ fn escaped(text: &str) -> String {
     let mut before = ' ';
     for c in text.chars() {
         match c {
-            // Entities also work where backslashes do not, and in every table.
+            // Use HTML entities, which work in tables and in other places where backslash escapes
+            // don't.
             '&' => out.push_str("&amp;"),
             '<' => out.push_str("&lt;"),
             '>' => out.push_str("&gt;"),
@@ -58,7 +59,7 @@ fn escaped(text: &str) -> String {
                 out.push('\\');
                 out.push(c);
             }
-            // Addresses become links on their own, unless their beginning is escaped.
+            // Escape URLs and email addresses so that they aren't autolinked.
             '/' if before == ':' => out.push_str("\\/"),
             '.' if before.eq_ignore_ascii_case(&'w') => out.push_str("\\."),
             '@' => out.push_str("\\@"),
@@ -69,7 +70,7 @@ fn escaped(text: &str) -> String {
     out
 }
 
-/// Escapes what would begin a block at the start of a line.
+/// Escapes leading characters that would start a block, such as a list marker.
 fn line_start(line: &str) -> String {
     let digits = line.len() - line.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     let (number, rest) = line.split_at(digits);
@@ -86,12 +87,13 @@ mod tests {
     use proptest::prelude::*;
     use pulldown_cmark::{Event, Options, Parser, Tag};
 
-    /// All options but the one that rewrites quotation marks.
+    /// Enables every parser extension except smart punctuation, which rewrites quotation marks.
     fn options() -> Options {
         Options::all().difference(Options::ENABLE_SMART_PUNCTUATION)
     }
 
-    /// What a reader sees, and the tags of all that is not plain text.
+    /// Parses `markdown`, returning the visible text and the tags of any elements other than plain
+    /// text.
     fn rendered(markdown: &str) -> (String, Vec<String>) {
         let (mut text, mut tags) = (String::new(), Vec::new());
         for event in Parser::new_ext(markdown, options()) {
@@ -141,7 +143,7 @@ mod tests {
         assert_eq!(quote("[!NOTE]\nx"), "> \\[\\!NOTE\\]\\\n> x\n", "no alert either");
     }
 
-    /// Texts made of what has a meaning in Markdown or HTML.
+    /// Generates strings from fragments that have special meaning in Markdown or HTML.
     fn hostile() -> impl Strategy<Value = String> {
         let piece = prop::sample::select(vec![
             "a", "1", ".", ")", " ", "  ", "\n", "\t", "#", "-", "+", "*", "_", "`", "~", "|",

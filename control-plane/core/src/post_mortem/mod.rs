@@ -1,9 +1,10 @@
-//! Writes the post-mortem of an incident as Markdown.
+//! Renders an incident's post-mortem as Markdown.
 //!
-//! It has everything that is stored: what failed, where and for how long, every decision, who was
-//! notified and how late, and the comments. People add the root cause and the action items.
+//! The document contains all stored data: what failed, where and for how long, every decision, who
+//! was notified and after what delay, and the comments. Users fill in the root cause and action
+//! items.
 //!
-//! Texts from outside go through `markdown.rs`.
+//! Untrusted text is escaped by `markdown.rs`.
 
 mod evidence;
 mod impact;
@@ -16,38 +17,38 @@ use markdown::{head, inline, quote, row};
 
 pub use evidence::Evidence;
 
-/// An incident with everything that is stored about it. Times are ms.
+/// All stored data about an incident, used to render its post-mortem.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
     pub id: String,
-    /// The kind of the subject, such as `monitor`, and its name.
+    /// The subject's kind (such as `monitor`) and name.
     pub subject: (String, String),
     pub target: Option<String>,
     pub state: String,
-    /// The worst one, if the incident is resolved.
+    /// The current verdict, or the worst verdict reached if the incident is resolved.
     pub verdict: String,
     pub scope: String,
     pub severity: String,
-    /// The most frequent reason of the regions, in words.
+    /// Human-readable form of the failure reason that most regions reported.
     pub cause: Option<String>,
     pub summary: String,
     pub started_at: Timestamp,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
-    /// The monitor is up, and the incident stays open because it flaps.
+    /// Whether the monitor is up but the incident remains open because of flapping.
     pub is_settling: bool,
-    /// When, and by whom.
+    /// When the incident was acknowledged, and by whom.
     pub acknowledged: Option<(Timestamp, String)>,
     pub events: Vec<Event>,
     pub evidence: Option<Evidence>,
     pub deliveries: Vec<DeliveryRecord>,
     pub comments: Vec<Comment>,
     pub group: Option<Group>,
-    /// Parts that are incomplete, because there was too much.
+    /// Names of the sections that were truncated because they had too many entries.
     pub cut: Vec<&'static str>,
 }
 
-/// An event of the timeline.
+/// An event on the incident's timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
     pub number: i64,
@@ -56,23 +57,23 @@ pub struct Event {
     pub verdict: String,
     pub scope: String,
     pub summary: String,
-    /// The state of each region at that time, if it is stored.
+    /// The state of each region at the time of the event, if recorded.
     pub regions: Vec<RegionView>,
 }
 
-/// A notification, delivered or not.
+/// A notification and its delivery status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeliveryRecord {
-    /// The event that it reports.
+    /// Number of the event that the notification reports.
     pub event_number: i64,
-    /// `opened`, `widened` or `resolved`.
+    /// The notification type: `opened`, `widened` or `resolved`.
     pub kind: String,
     pub channel: String,
     /// Empty if the channel has a single destination.
     pub recipient: String,
     /// When the notification was created.
     pub made_at: Timestamp,
-    /// A word of `DeliveryState`.
+    /// The string form of a `DeliveryState`.
     pub state: String,
     pub settled_at: Option<Timestamp>,
     pub error: Option<String>,
@@ -85,14 +86,14 @@ pub struct Comment {
     pub text: String,
 }
 
-/// The incidents of one cause.
+/// A group of incidents with a common cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Group {
     pub summary: String,
     pub members: Vec<Member>,
 }
 
-/// An incident of a group.
+/// An incident that belongs to a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
     pub name: String,
@@ -102,7 +103,7 @@ pub struct Member {
     pub resolved_at: Option<Timestamp>,
 }
 
-/// The post-mortem of `record` at `now`.
+/// Renders the post-mortem for `incident` as of `now`.
 pub fn compose(record: &Record, now: Timestamp) -> String {
     let mut text = format!("# Post-mortem: {}\n\n", inline(&record.subject.1));
     text += &format!("{}\n\n", paragraph(record, now));
@@ -112,10 +113,12 @@ pub fn compose(record: &Record, now: Timestamp) -> String {
     text += &deliveries(record);
     text += &comments(record);
     text += &group(record);
+
     text += "## Root cause\n\nTo be written.\n\n";
     text += "## Action items\n\n";
     text += &head(["Action", "Owner", "Due"]);
     text += &row(["", "", ""]);
+
     text += &format!("\nIncident {}, as on record at {}.", inline(&record.id), utc(now));
     for part in &record.cut {
         text += &format!(" There may be more {part} than are shown.");
@@ -126,13 +129,14 @@ pub fn compose(record: &Record, now: Timestamp) -> String {
 
 fn paragraph(record: &Record, now: Timestamp) -> String {
     let (kind, name) = &record.subject;
-    // A line never begins with a text from outside.
+    // Start with fixed text, because a Markdown line must never start with untrusted input.
     let joint = if inline(kind) == "latency" { " in " } else { " " };
     let subject = format!("The {}{joint}{}", inline(kind), inline(name));
     let target = record.target.as_ref().map(|t| format!(" ({})", inline(t))).unwrap_or_default();
     let what = impact::worst(&record.verdict, &record.scope);
     let lasted = elapsed(record.resolved_at.unwrap_or(now) - record.started_at);
     let worst = impact::widest_outage(&record.events).unwrap_or_else(|| what.clone());
+
     let mut text = match record.resolved_at {
         Some(at) => format!(
             "{subject}{target} was {what} for {lasted}, from {} to {}.",
@@ -150,6 +154,7 @@ fn paragraph(record: &Record, now: Timestamp) -> String {
             utc(record.started_at)
         ),
     };
+
     if let Some(cause) = &record.cause {
         text += &format!(" Most regions saw: {}.", inline(cause));
     }
@@ -160,6 +165,7 @@ fn paragraph(record: &Record, now: Timestamp) -> String {
         ),
         _ => format!(" It was detected after {}", elapsed(record.opened_at - record.started_at)),
     };
+
     let delivered = |delivery: &&DeliveryRecord| delivery.state == "delivered";
     let first =
         record.deliveries.iter().filter(delivered).filter_map(|delivery| delivery.settled_at).min();
@@ -171,6 +177,7 @@ fn paragraph(record: &Record, now: Timestamp) -> String {
         None if record.deliveries.is_empty() => text += ", and nobody was notified.",
         None => text += ", and no notification has been delivered.",
     }
+
     if let Some((at, who)) = &record.acknowledged {
         let after = elapsed(*at - record.started_at);
         text += &format!(" {} acknowledged it after {after}.", inline(who));
@@ -193,6 +200,7 @@ fn deliveries(record: &Record) -> String {
     if record.deliveries.is_empty() {
         return text + "Nobody was notified.\n\n";
     }
+
     text += &head(["Time", "Notification", "To", "Outcome", "Delay"]);
     for delivery in &record.deliveries {
         let to = match delivery.recipient.as_str() {

@@ -1,21 +1,21 @@
-//! Every metric about checks, and how it is read from a result.
+//! Defines each probe metric and how its value is extracted from a check result.
 
 use super::Reading;
 use hyperverge_protocol::monitor::Kind;
 use std::time::Duration;
 
-/// A gauge.
+/// A Prometheus metric family of type gauge.
 #[derive(Debug)]
 pub(super) struct Family {
     pub(super) name: &'static str,
     pub(super) help: &'static str,
-    /// Each value, with a further label if there are several.
+    /// Extracts the values from a sample. Multiple values are distinguished by an extra label.
     pub(super) values: fn(&Reading) -> Vec<Value<'_>>,
 }
 
 type Value<'a> = (Option<(&'static str, &'a str)>, Option<f64>);
 
-/// In the order of the text.
+/// All metric families, in output order.
 pub(super) static FAMILIES: [Family; 12] = [
     Family {
         name: "probe_success",
@@ -119,7 +119,7 @@ fn flag(is_so: bool) -> f64 {
     if is_so { 1.0 } else { 0.0 }
 }
 
-/// A phase that did not happen took no time.
+/// Converts a phase duration to seconds, using zero for a phase that didn't occur.
 fn seconds(took: Option<Duration>) -> f64 {
     took.unwrap_or_default().as_secs_f64()
 }

@@ -1,4 +1,4 @@
-//! Series that describe monitors and objectives. Queries join them with the other series.
+//! Info metrics that describe monitors and SLOs, for joining with other series in queries.
 
 use super::escaped;
 use std::collections::BTreeMap;
@@ -21,18 +21,21 @@ impl Gauge {
         self.text += &format!("{}{{{}}} {value}\n", self.name, labels.join(","));
     }
 
-    /// Adds a series with the value 1, in which the user's label `cost-centre` is `label_cost_centre`.
+    /// Adds an info series with the value 1. User labels are prefixed and sanitised, so
+    /// `cost-centre` becomes `label_cost_centre`.
     pub fn add_info(&mut self, own: &[(&str, &str)], labels: &BTreeMap<String, String>) {
         let mut converted = BTreeMap::new();
         for (name, value) in labels {
             let mut name =
                 format!("label_{}", name.replace(|c: char| !c.is_ascii_alphanumeric(), "_"));
-            // Prometheus refuses the whole scrape if a series has a label twice.
+            // Make the name unique, because Prometheus rejects the whole scrape if a series has a
+            // duplicate label.
             while converted.contains_key(&name) {
                 name.push('_');
             }
             converted.insert(name, value.as_str());
         }
+
         let converted = converted.iter().map(|(name, value)| (name.as_str(), *value));
         self.add(&own.iter().copied().chain(converted).collect::<Vec<_>>(), 1.0);
     }

@@ -1,7 +1,8 @@
-//! The newest result of each monitor and region as `blackbox_exporter` would show it.
+//! Exposes the latest result for each monitor and region as `blackbox_exporter` metrics.
 //!
-//! Names, types and meanings are the same, so dashboards and alerts for that program work here. To
-//! add a metric, add a row to `families.rs` and a line to `docs/reference/metrics.md`.
+//! The metrics have the same names, types and meanings, so existing `blackbox_exporter` dashboards
+//! and alerts keep working. To add a metric, add an entry to `families.rs` and document it in
+//! `docs/reference/metrics.md`.
 
 mod families;
 mod info;
@@ -15,31 +16,32 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// How many results a part of the text has. A part then has a few hundred kilobytes at most.
+/// Number of results per output chunk, which keeps each chunk within a few hundred kilobytes.
 const PART: usize = 1_000;
 
-/// The newest result of a monitor in a region.
+/// A monitor's latest check result in one region.
 #[derive(Debug, Clone)]
 pub struct Newest {
     pub kind: Kind,
     pub outcome: Outcome,
-    /// From its start to its end.
+    /// Total duration of the check.
     pub took: Duration,
     pub phases: Phases,
-    /// The address that was reached, or tried last.
+    /// The address that was connected to, or the last address attempted.
     pub address: Option<SocketAddr>,
-    /// Protocol status, such as HTTP's.
+    /// Protocol-specific status, such as the HTTP status code.
     pub status: Option<i64>,
     pub certificate_expires_s: Option<i64>,
     pub details: Option<Details>,
-    /// Of the region's recent checks. `None` if the rule for the failure rate is off.
+    /// Fraction of the region's recent checks that succeeded, or `None` if the failure rate rule is
+    /// disabled.
     pub good_share: Option<f64>,
 }
 
-/// A result with its labels, ready to be written.
+/// A check result with its Prometheus labels, ready for encoding.
 #[derive(Debug, Clone)]
 pub struct Reading {
-    /// `monitor="…",region="…"`, escaped.
+    /// Escaped labels, in the form `monitor="…",region="…"`.
     labels: String,
     kind: Kind,
     is_success: bool,
@@ -55,14 +57,15 @@ pub struct Reading {
 }
 
 impl Reading {
-    /// `None` when the result says nothing about the target: the agent's host forbids the check,
-    /// or cannot make it.
+    /// Creates a sample, or returns `None` if the target wasn't checked because the agent's host
+    /// forbids or doesn't support the check.
     pub fn new(monitor: &str, region: &str, newest: Newest) -> Option<Self> {
         let is_success = match newest.outcome {
             Outcome::Ok | Outcome::Degraded => true,
             Outcome::Fail => false,
             Outcome::Policy | Outcome::Unsupported => return None,
         };
+
         let Details { http, tls, measurements, .. } = newest.details.unwrap_or_default();
         Some(Self {
             labels: format!("monitor=\"{}\",region=\"{}\"", escaped(monitor), escaped(region)),
@@ -81,26 +84,29 @@ impl Reading {
     }
 }
 
-/// A label's value in the text format: quotes, backslashes and line ends are the only special ones.
+/// Escapes a label value for the Prometheus text format, in which only quotes, backslashes and
+/// newlines are special.
 fn escaped(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 
-/// The readings in Prometheus' text format, in parts, because the whole text would have some 50 MB
-/// for 10,000 monitors in three regions.
+/// Encodes `samples` in the Prometheus text format. The output is chunked, because 10,000 monitors
+/// in three regions produce about 50 MB.
 pub fn exposition(readings: Vec<Reading>) -> impl Iterator<Item = String> + Send + 'static {
     let parts = readings.len().div_ceil(PART).max(1);
     let places = FAMILIES.iter().flat_map(move |family| (0..parts).map(move |part| (family, part)));
+
     places.map(move |(family, part)| {
         let mut text = String::new();
         if part == 0 {
             text = format!("# HELP {0} {1}\n# TYPE {0} gauge\n", family.name, family.help);
         }
+
         for reading in readings.iter().skip(part * PART).take(PART) {
             for (label, value) in (family.values)(reading) {
                 let Some(value) = value else { continue };
                 let (name, labels) = (family.name, &reading.labels);
-                // Writing to a text cannot fail.
+                // Writing to a `String` cannot fail.
                 let _written = match label {
                     None => writeln!(text, "{name}{{{labels}}} {value}"),
                     Some((key, own)) => {

@@ -1,27 +1,29 @@
-//! A token bucket for each client.
+//! Per-client token buckets.
 //!
-//! A bucket is stored as the time at which it is full again. Each request moves that time forward.
-//! A refused request costs nothing.
+//! Each bucket is stored as the time at which it will be full again, and each accepted request
+//! moves that time forward. Rejected requests consume no tokens.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How many requests a client may send.
+/// The request rate allowed for one client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
-    /// The time in which one request is refilled. Zero means no limit.
+    /// Time taken to refill one token. Zero disables the limit.
     cost: Duration,
-    /// A client with a full bucket may send the requests of this time at once.
+    /// Bucket capacity, expressed as the time taken to refill an empty bucket.
     burst: Duration,
 }
 
 impl Rate {
-    /// `count` requests a second, and those of `burst` at once. A count of 0 means no limit.
+    /// Allows `count` requests per second, with up to `burst` worth of requests at once. A `count`
+    /// of 0 disables the limit.
     pub const fn per_second(count: u32, burst: Duration) -> Self {
         Self::new(count, Duration::from_secs(1), burst)
     }
 
-    /// `count` requests a minute, also all at once. A count of 0 means no limit.
+    /// Allows `count` requests per minute, which may all arrive at once. A `count` of 0 disables
+    /// the limit.
     pub const fn per_minute(count: u32) -> Self {
         Self::new(count, Duration::from_mins(1), Duration::from_mins(1))
     }
@@ -34,7 +36,7 @@ impl Rate {
     }
 }
 
-/// The buckets of a limited number of clients.
+/// Token buckets for a bounded number of clients.
 #[derive(Debug)]
 pub struct Buckets<K> {
     full_at: BTreeMap<K, Duration>,
@@ -42,21 +44,23 @@ pub struct Buckets<K> {
 }
 
 impl<K: Ord> Buckets<K> {
-    /// Buckets for at most `capacity` clients.
+    /// Creates an empty set of buckets that tracks at most `capacity` clients.
     pub fn new(capacity: usize) -> Self {
         Self { full_at: BTreeMap::new(), capacity }
     }
 
-    /// Counts a request. `now` is monotonic time from any origin. `Err` says how long the client
-    /// must wait.
+    /// Consumes a token for `client`, or returns how long the client must wait. `now` is a
+    /// monotonic time with an arbitrary origin.
     pub fn take(&mut self, client: K, rate: Rate, now: Duration) -> Result<(), Duration> {
         if rate.cost.is_zero() {
             return Ok(());
         }
+
         let wait = self.wait(&client, rate, now);
         if !wait.is_zero() {
             return Err(wait);
         }
+
         let full_at = self.full_after_request(&client, rate, now);
         if !self.full_at.contains_key(&client) && self.full_at.len() >= self.capacity {
             self.forget_fullest();
@@ -65,19 +69,19 @@ impl<K: Ord> Buckets<K> {
         Ok(())
     }
 
-    /// How long the client must wait for its next request. This counts nothing.
+    /// Returns how long `client` must wait before its next request, without consuming a token.
     pub fn wait(&self, client: &K, rate: Rate, now: Duration) -> Duration {
         self.full_after_request(client, rate, now).saturating_sub(now + rate.burst)
     }
 
-    /// Takes back a request that [`Self::take`] counted.
+    /// Refunds a token consumed by [`Self::try_acquire`].
     pub fn refund(&mut self, client: &K, rate: Rate) {
         if let Some(full_at) = self.full_at.get_mut(client) {
             *full_at = full_at.saturating_sub(rate.cost);
         }
     }
 
-    /// How many clients have a bucket.
+    /// Returns the number of clients being tracked.
     pub fn clients(&self) -> usize {
         self.full_at.len()
     }
@@ -86,8 +90,8 @@ impl<K: Ord> Buckets<K> {
         self.full_at.get(client).map_or(now, |full_at| now.max(*full_at)) + rate.cost
     }
 
-    /// Forgets the half of the clients that have used least. So new clients cannot reset the bucket
-    /// of one that is at its limit.
+    /// Evicts the fuller half of the buckets, so that a flood of new clients can't reset the bucket
+    /// of a rate-limited client.
     fn forget_fullest(&mut self) {
         let mut all: Vec<_> = std::mem::take(&mut self.full_at).into_iter().collect();
         all.sort_by_key(|(_, full_at)| *full_at);

@@ -1,12 +1,12 @@
-//! An amount of memory that several owners share.
+//! A memory budget shared between several owners.
 
 use std::collections::BTreeMap;
 
-/// The owner's share or the whole budget is in use.
+/// Error returned when a reservation would exceed the owner's limit or the total budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Exhausted;
 
-/// The bytes that each owner holds.
+/// Tracks the number of bytes reserved by each owner.
 #[derive(Debug)]
 pub struct Budget<K> {
     held: BTreeMap<K, usize>,
@@ -14,12 +14,12 @@ pub struct Budget<K> {
 }
 
 impl<K: Ord + Copy> Budget<K> {
-    /// A budget of `total` bytes.
+    /// Creates a budget of `total` bytes.
     pub fn new(total: usize) -> Self {
         Self { held: BTreeMap::new(), free: total }
     }
 
-    /// Gives `bytes` to an owner who may hold at most `share`.
+    /// Reserves `bytes` for `owner`, whose total reservation may not exceed `owner_limit`.
     pub fn take(&mut self, owner: K, bytes: usize, share: usize) -> Result<(), Exhausted> {
         let held = self.held.get(&owner).copied().unwrap_or(0).saturating_add(bytes);
         if held > share || bytes > self.free {
@@ -30,7 +30,7 @@ impl<K: Ord + Copy> Budget<K> {
         Ok(())
     }
 
-    /// Returns bytes that the owner has taken.
+    /// Releases bytes that `owner` previously reserved.
     pub fn release(&mut self, owner: K, bytes: usize) {
         let held = self.held.remove(&owner).unwrap_or(0);
         self.free += bytes.min(held);

@@ -1,9 +1,9 @@
-//! Limits what one client of the API may use, so that it cannot take the share of another one.
+//! Per-client API limits, which stop one client from starving the others.
 //!
-//! | type | limits |
+//! | Type | Limits |
 //! |---|---|
-//! | [`Buckets`] | requests in a second, and sign-ins in a minute |
-//! | [`Budget`] | memory of the requests that are under way |
+//! | [`TokenBuckets`] | Requests per second and sign-ins per minute |
+//! | [`MemoryBudget`] | Memory used by in-flight requests |
 
 mod buckets;
 mod budget;

@@ -1,7 +1,8 @@
-//! Finds when single regions fail, and ends the incidents below the quorum with them.
+//! Finds the failures of individual regions, and uses them to correct the end times of incidents
+//! below the quorum.
 //!
-//! A region delivers its newest results before its backlog. So the live verdict can let such an
-//! incident last until the delivery.
+//! A region delivers its latest results before its backlog, so the live verdict can keep such an
+//! incident open until the backlog has arrived.
 
 use super::repair::overlap;
 use super::{Cause, KnownIncident, Outage, Repair, Window};
@@ -9,28 +10,30 @@ use crate::correlation::{Evaluation, RegionState};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
 
-/// The time from the first check that fails or is slow in any region, until all these regions are up.
+/// The period from the first failed or slow check in any region until all affected regions are up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RegionFailure {
     pub started_at: Timestamp,
-    /// `None`: no check has shown its end.
+    /// When the failure ended, or `None` if no check has shown a recovery.
     pub ended_at: Option<Timestamp>,
 }
 
-/// Follows the evaluations of a monitor in the order of their time.
+/// Detects region failures from a monitor's evaluations, which must be supplied in chronological
+/// order.
 #[derive(Default)]
 pub(super) struct FailureFinder {
     pub(super) failures: Vec<RegionFailure>,
-    /// The regions that have failed and were not up since.
+    /// Regions that have failed and not yet recovered.
     failing: BTreeSet<String>,
 }
 
 impl FailureFinder {
-    /// Takes the evaluation from `at` on.
+    /// Processes an evaluation that takes effect at time `at`.
     pub(super) fn follow(&mut self, seen: &Evaluation, at: Timestamp) {
         let was_failing = !self.failing.is_empty();
         let is_kept = |name: &String| seen.regions.iter().any(|it| it.region == *name);
         self.failing.retain(is_kept);
+
         let mut has_recovered = false;
         for view in &seen.regions {
             match view.state {
@@ -41,15 +44,17 @@ impl FailureFinder {
                 RegionState::Unknown => {}
             }
         }
+
         if !was_failing && !self.failing.is_empty() {
             self.failures.push(RegionFailure { started_at: at, ended_at: None });
-        } else if let Some(last) = self.failures.last_mut().filter(|_| has_recovered) {
+        } else if has_recovered && let Some(last) = self.failures.last_mut() {
             last.ended_at = self.failing.is_empty().then_some(at);
         }
     }
 }
 
-/// The earlier ends of the resolved incidents that were never down.
+/// Returns repairs that bring forward the end times of resolved incidents that never reached the
+/// quorum.
 pub fn earlier_ends(
     (failures, outages): (&[RegionFailure], &[Outage]),
     incidents: &[KnownIncident],
@@ -61,6 +66,7 @@ pub fn earlier_ends(
         let ended_at = incident.ended_at.filter(|_| is_warning)?;
         let is_seen = cause != Cause::Upgrade && incident.is_local && ended_at <= window.range.end;
         let is_share = cause == Cause::Late && outages.iter().any(|it| overlap(incident, it));
+
         let last = failures.iter().rfind(|failure| failure.started_at < ended_at)?;
         let is_earlier =
             |at: &Timestamp| (incident.started_at + TimeDelta::MILLISECOND..ended_at).contains(at);

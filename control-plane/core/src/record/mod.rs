@@ -1,20 +1,20 @@
-//! The record: a monitor's verdicts over time, as its checks saw them.
+//! Computes the verdict history: a monitor's verdicts over time, derived from its checks.
 //!
-//! The live verdict decides about alerts, from what has arrived. The record is a function of the
-//! checks in the order in which they started, and of the revisions, assignments, votes and distrust
-//! of their time. It does not depend on when results arrived. Both count streaks with
-//! [`StreakCounter`] and regions with [`evaluate_votes`].
+//! The live verdict drives alerts and uses whichever results have arrived. The verdict history
+//! doesn't depend on arrival times. It is a function of the checks in start order, and of the
+//! revisions, assignments, region votes and agent trust at the time of each check. Both count
+//! streaks with [`StreakCounter`] and combine regions with [`evaluate_votes`].
 //!
-//! | file | decides |
+//! | File | Determines |
 //! |---|---|
-//! | `window.rs` | when an outdated record is computed, which part of it, and what remains |
-//! | `region.rs` | the states of one region |
-//! | `rates.rs` | when a failure rate replaces them |
-//! | `sweep.rs` | verdicts |
-//! | `outages.rs` | where outages begin and end |
-//! | `failures.rs` | where incidents below the quorum end |
-//! | `rewrite.rs` | which stored verdicts change |
-//! | `repair.rs` | which incidents are missing or have another span |
+//! | `window.rs` | When outdated history is recomputed, which range is next and what remains |
+//! | `region.rs` | The states of one region |
+//! | `rates.rs` | When a failure rate overrides the region states |
+//! | `sweep.rs` | The verdicts |
+//! | `outages.rs` | When outages start and end |
+//! | `failures.rs` | When incidents below the quorum end |
+//! | `rewrite.rs` | Which stored verdicts change |
+//! | `repair.rs` | Which incidents are missing or have the wrong time span |
 //!
 //! [`StreakCounter`]: crate::correlation::StreakCounter
 //! [`evaluate_votes`]: crate::correlation::evaluate_votes
@@ -41,57 +41,66 @@ pub use repair::{KnownIncident, Repair, repairs};
 pub use rewrite::{Correction, Rewrite, rewrite};
 pub use window::{Cause, HOLD_MS, LATE_AFTER_MS, Mark, Window};
 
-/// The record of a range.
+/// The verdict history for a time range.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Record {
-    /// In order. The first one is at the start of the range.
+    /// Verdict changes in chronological order. The first entry is at the start of the range.
     pub changes: Vec<VerdictChange>,
-    /// The outages that touch the range, in order.
+    /// Outages that overlap the range, in chronological order.
     pub outages: Vec<Outage>,
-    /// The failures of regions that touch the range, in order.
+    /// Region failures that overlap the range, in chronological order.
     pub failures: Vec<RegionFailure>,
 }
 
-/// The time from the first failed check that completes the quorum to the first good check that ends
-/// it. Pausing or deleting the monitor ends it too. Missing data does not.
+/// The period from the failed check that completes the quorum to the successful check that breaks
+/// it.
+///
+/// Pausing or deleting the monitor also ends an outage, but missing data doesn't.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outage {
     pub started_at: Timestamp,
-    /// `None`: it lasts beyond the range.
+    /// When the outage ended, or `None` if it continues beyond the range.
     pub ended_at: Option<Timestamp>,
-    /// When every region was up after it, if that was before the next outage.
+    /// When every region was up again, if that happened before the next outage.
     pub all_up_at: Option<Timestamp>,
-    /// The regions when the most of them were down.
+    /// The evaluation at the moment when the most regions were down.
     pub worst: Evaluation,
-    /// No region failed for a while since the previous outage, so an incident would have resolved.
+    /// Whether all regions stayed healthy for long enough after the previous outage to resolve its
+    /// incident.
     pub follows_recovery: bool,
-    /// It was shorter than an interval. Regions that fail one after the other overlap like this.
+    /// Whether the outage lasted less than one check interval, as happens when consecutive regional
+    /// failures overlap.
     pub is_brief: bool,
-    /// How it ended. A deleted monitor counts as disabled.
+    /// How the outage ended. A deleted monitor is treated as disabled.
     pub end: Option<End>,
 }
 
-/// Scattered failures overlap for less than this, ms.
+/// Minimum duration of an outage that is worth a notification. Intermittent failures overlap for
+/// less than this.
 const SHORTEST_NEWS_MS: TimeDelta = TimeDelta::from_millis(2_500);
 
 impl Outage {
-    /// Whether people hear of it afterwards, if the live verdict missed it with results in time.
-    /// The end of a mere overlap would be a false all-clear.
+    /// Returns `true` if users should be notified retrospectively when the live verdict missed this
+    /// outage despite timely results.
+    ///
+    /// Brief overlaps are excluded, because their recovery notification would be misleading.
     pub fn is_news(&self) -> bool {
         !self.is_brief && self.ended_at.is_none_or(|end| end - self.started_at >= SHORTEST_NEWS_MS)
     }
 }
 
-/// Computes the record within `window.range`.
+/// Computes the verdict history for `window.range`.
 ///
-/// `history` has the checks of `window.read`, in any order. `stored` has the verdicts that are
-/// stored for that time. They give the state before the first check, and the verdicts that do not
-/// come from checks: those of jobs and of `agree`.
+/// `history` contains the checks in `window.read_range`, in any order, and `stored` contains the
+/// stored verdicts for the same period. The stored verdicts provide the state before the first
+/// check, and the verdicts that aren't derived from checks (heartbeat monitors and the `agree`
+/// rule).
 pub fn record(mut history: History, stored: &[VerdictChange], window: &Window) -> Record {
     let checks = region::checks(&mut history, &window.read);
     let shown: Vec<RegionAbility> =
         checks.iter().flat_map(|(id, checks)| region::abilities(*id, checks)).collect();
     history.abilities.extend(shown);
+
     let before = verdict_at(stored, window.read.start);
     let rates = rates::Rates::find(&history, &checks);
     let states = checks.into_iter().map(|(region_id, checks)| {
@@ -100,7 +109,7 @@ pub fn record(mut history: History, stored: &[VerdictChange], window: &Window) -
     sweep::sweep(&history, (&states.collect(), &rates), stored, window)
 }
 
-/// The verdict of `changes` at a time.
+/// Returns the verdict in effect at time `at`.
 pub fn verdict_at(changes: &[VerdictChange], at: Timestamp) -> Option<Verdict> {
     change_at(changes, at).and_then(|(_, verdict)| verdict)
 }
@@ -109,7 +118,8 @@ fn change_at(changes: &[VerdictChange], at: Timestamp) -> Option<VerdictChange> 
     changes[..changes.partition_point(|(since, _)| *since <= at)].last().copied()
 }
 
-/// The changes within `range`, beginning with the verdict at its start, and without repetitions.
+/// Returns the changes within `range`, starting with the verdict at `range.start` and omitting
+/// consecutive duplicates.
 fn within(changes: &[VerdictChange], range: &Range<Timestamp>) -> Vec<VerdictChange> {
     let later = changes.iter().filter(|(at, _)| range.start < *at && *at < range.end);
     let mut found = vec![(range.start, verdict_at(changes, range.start))];

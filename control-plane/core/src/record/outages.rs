@@ -1,4 +1,4 @@
-//! Finds where outages begin and end.
+//! Finds the start and end of each outage.
 
 use super::Outage;
 use super::region::{States, past};
@@ -8,17 +8,17 @@ use crate::recovery::{End, Ending, FailedRegion, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// Follows the evaluations of a monitor in the order of their time.
+/// Detects outages from a monitor's evaluations, which must be supplied in chronological order.
 pub(super) struct OutageFinder<'a> {
     states: &'a States,
     pub(super) outages: Vec<Outage>,
-    /// When an incident would have resolved, if the monitor stays up and no region fails.
+    /// When an incident would be resolved, provided that the monitor stays up and no region fails.
     resolves_at: Option<Timestamp>,
-    /// That time has come since the last outage.
+    /// Whether `resolves_at` has been reached since the last outage.
     has_recovered: bool,
-    /// When the verdict of the open outage was last `down`, if it is not any more.
+    /// When the open outage's verdict stopped being `down`, or `None` while it is still `down`.
     down_until: Option<Timestamp>,
-    /// The regions that were down then.
+    /// The regions that were down in the latest `down` evaluation.
     failed: Vec<FailedRegion>,
 }
 
@@ -34,22 +34,26 @@ impl<'a> OutageFinder<'a> {
         }
     }
 
-    /// Takes the evaluation from `at` on. A monitor that is not checked has none.
+    /// Processes an evaluation that takes effect at time `at`. Pass `None` while the monitor isn't
+    /// being checked.
     pub(super) fn follow(&mut self, seen: Option<(&MonitorSpec, Evaluation)>, at: Timestamp) {
         self.has_recovered |= self.resolves_at.is_some_and(|resolves_at| resolves_at <= at);
         let well = seen.as_ref().filter(|(_, it)| it.verdict == Verdict::Up && it.down == 0);
         self.resolves_at =
             well.map(|(spec, _)| self.resolves_at.unwrap_or(at.saturating_add(recovery_ms(spec))));
+
         let is_up = |region: &RegionView| region.state == RegionState::Up;
         let is_all_up = well.is_some_and(|(_, it)| it.regions.iter().all(is_up));
-        if let Some(last) = self.outages.last_mut().filter(|_| is_all_up) {
+        if is_all_up && let Some(last) = self.outages.last_mut() {
             last.all_up_at.get_or_insert(at);
         }
+
         let is_down = seen.as_ref().is_some_and(|(_, it)| it.verdict == Verdict::Down);
         self.down_until = (!is_down).then(|| self.down_until.unwrap_or(at));
         if let Some((_, seen)) = seen.as_ref().filter(|_| is_down) {
             self.failed = FailedRegion::among(&seen.regions, &[RegionState::Down]);
         }
+
         let open = self.outages.last_mut().filter(|outage| outage.ended_at.is_none());
         match (open, seen) {
             (None, Some((_, worst))) if worst.verdict == Verdict::Down => {
@@ -67,7 +71,8 @@ impl<'a> OutageFinder<'a> {
                 outage.worst = std::cmp::max_by_key(seen, outage.worst.clone(), |one| one.down);
             }
             (Some(outage), Some((spec, seen))) if !may_be_down(outage, &seen, self.states, at) => {
-                // Beside an offline region, the others recover in turn, which is no lack of data.
+                // With one region offline, the verdict is briefly unknown while the other regions
+                // recover in turn. Don't count that gap as part of the outage.
                 let interval = interval_ms(spec);
                 let end = self.down_until.filter(|until| at - *until <= interval).unwrap_or(at);
                 outage.is_brief = end - outage.started_at < interval;
@@ -84,12 +89,13 @@ impl<'a> OutageFinder<'a> {
     }
 }
 
-/// How long the live verdict needs at most to see a recovery, ms.
+/// Returns the maximum time that the live verdict takes to detect a recovery.
 fn recovery_ms(spec: &MonitorSpec) -> TimeDelta {
     interval_ms(spec).saturating_mul(i64::from(Thresholds::of(spec).recover_after) + 1)
 }
 
-/// Whether a quorum of regions is down, or was down when it lost its data during the outage.
+/// Returns `true` if a quorum of regions either is down, or was down when its data stopped during
+/// the outage.
 fn may_be_down(outage: &Outage, seen: &Evaluation, states: &States, at: Timestamp) -> bool {
     let was_down = |region: &&RegionView| {
         let past = past(states, region.region_id, at);

@@ -1,7 +1,8 @@
-//! Finds the failure rates of a record, with the same rule as the live verdict.
+//! Finds periods with a high failure rate in the verdict history, using the same rule as the live
+//! verdict.
 //!
-//! A rate lasts from its first episode until its last failure is over, although more checks were
-//! needed to know both.
+//! A period runs from its first failure episode to the end of its last failure, even though later
+//! checks are needed to establish both.
 
 use super::Cause;
 use super::region::{Check, judged_by};
@@ -15,12 +16,12 @@ use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// The failure rates of a monitor over time.
+/// A monitor's periods of high failure rate.
 #[derive(Debug, Default)]
 pub(super) struct Rates {
-    /// In order. `None`: the rate has ended.
+    /// Changes in chronological order. `None` marks the end of a period.
     changes: Vec<(Timestamp, Option<Rate>)>,
-    /// By region: failures in a row that no rate explains.
+    /// Runs of consecutive failures that the failure rate doesn't explain, keyed by region ID.
     outages: BTreeMap<RegionId, Vec<Range<Timestamp>>>,
 }
 
@@ -39,9 +40,11 @@ impl Rates {
         if !checks.values().flatten().any(|(_, check)| check.outcome == Outcome::Fail) {
             return rates;
         }
+
         let all = checks.iter().flat_map(|(id, checks)| checks.iter().map(move |one| (*id, one)));
         let mut all: Vec<(RegionId, &Check)> = all.collect();
         all.sort_by_key(|(_, (_, check))| check.started_at);
+
         let mut turns = history.turns().into_iter().peekable();
         let (mut recent, mut rule) = (RecentChecks::default(), None);
         for (region_id, (number, check)) in all {
@@ -51,6 +54,7 @@ impl Rates {
                 recent.expire(rule.as_ref(), turn);
                 rates.follow(&recent, turn);
             }
+
             let counts = judged_by(history, (region_id, *number), at).is_some()
                 && !history.is_region_distrusted(region_id, at);
             let Some(rule) = rule.as_ref().filter(|_| counts) else { continue };
@@ -69,12 +73,14 @@ impl Rates {
         if is_same && known.is_none_or(|rate| rate.undecided == recent.undecided()) {
             return;
         }
+
         let from = match present {
             Some((_, _, since)) if known.is_none() => since,
             Some(_) => at,
             None => recent.ended_at().unwrap_or(at),
         };
         while self.changes.pop_if(|(then, _)| *then >= from).is_some() {}
+
         let rate = |(regions, state, since): (&BTreeSet<RegionId>, _, _)| Rate {
             regions: regions.clone(),
             undecided: recent.undecided(),
@@ -94,13 +100,14 @@ impl Rates {
         }
     }
 
-    /// The times at which a rate may change the state of a region.
+    /// Returns the times at which a failure rate may change a region's state.
     pub(super) fn moments(&self) -> impl Iterator<Item = Timestamp> {
         let outages = self.outages.values().flatten().filter(|_| !self.changes.is_empty());
         self.changes.iter().map(|(at, _)| *at).chain(outages.flat_map(|it| [it.start, it.end]))
     }
 
-    /// Gives a region with data the state of the rate that it has at this time.
+    /// Overrides a region's state with the failure rate in effect at time `at`, unless the region
+    /// has no data.
     pub(super) fn apply(&self, view: RegionView, at: Timestamp) -> RegionView {
         let past = &self.changes[..self.changes.partition_point(|(since, _)| *since <= at)];
         let Some((region_id, (_, Some(rate)))) = view.region_id.zip(past.last()) else {
@@ -109,11 +116,13 @@ impl Rates {
         if rate.undecided.contains(&region_id) {
             return view.undecided();
         }
+
         let mut outages = self.outages.get(&region_id).into_iter().flatten();
         let is_outage = view.state == RegionState::Down && outages.any(|it| it.contains(&at));
         if is_outage || view.state == RegionState::Unknown || !rate.regions.contains(&region_id) {
             return view;
         }
+
         let (reason, message) = (Some(FAILURE_RATE.to_owned()), rate.message.clone());
         RegionView {
             state: rate.state,
@@ -132,14 +141,17 @@ fn rule_at(history: &History, at: Timestamp) -> Option<RateRule> {
     RateRule::new(spec, &voters.map(|region| region.id).collect::<Vec<_>>())
 }
 
-/// Whether a failure rate may touch these checks, so that their record needs a wider window: a
-/// region has failed briefly or twice, or the `stored` verdicts are degraded. Any failure counts
-/// if the live verdict has not seen it in time.
+/// Returns `true` if these checks may be affected by a failure rate, so that the history needs a
+/// wider window.
+///
+/// This is the case if a region failed briefly or more than once, or if a `stored` verdict is
+/// degraded. Any failure qualifies if the live verdict didn't see it in time.
 pub fn may_have_rate(history: &History, stored: &[VerdictChange], cause: Cause) -> bool {
     let mut regions: BTreeMap<RegionId, Vec<&CheckReport>> = BTreeMap::new();
     for arrival in &history.arrivals {
         regions.entry(arrival.region_id).or_default().extend(arrival.step.check());
     }
+
     let is_scattered = |checks: &mut Vec<&CheckReport>| {
         checks.sort_by_key(|check| check.started_at);
         let fails = |check: &CheckReport| check.outcome == Outcome::Fail;
@@ -148,6 +160,7 @@ pub fn may_have_rate(history: &History, stored: &[VerdictChange], cause: Cause) 
         lengths.len() > 1
             || lengths.first().is_some_and(|length| *length < 4 || cause != Cause::Change)
     };
+
     let is_on = history.revisions.iter().any(|it| it.spec.policy.failure_rate.0.is_some());
     let is_degraded = stored.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));
     is_on && (is_degraded || regions.values_mut().any(is_scattered))

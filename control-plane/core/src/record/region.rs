@@ -1,8 +1,8 @@
-//! Computes the states of one region from its checks.
+//! Computes one region's state transitions from its checks.
 //!
-//! A state begins with the first check of the streak that leads to it. After a gap of more than
-//! `stale_after`, the region has no data since its next check was due. A streak continues over an
-//! edit, and ends with a pause.
+//! A state starts at the first check of the streak that leads to it. After a gap longer than
+//! `stale_after`, the region has no data from the time that its next check was due. Editing a
+//! monitor doesn't interrupt a streak, but pausing it does.
 
 use super::window::{Window, interval_ms};
 use crate::correlation::{
@@ -10,20 +10,20 @@ use crate::correlation::{
     Thresholds, Verdict, shows_ability,
 };
 use crate::history::{History, RegionAbility, Revision};
-use crate::ids::{RegionId};
+use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::failure::{FailureDetails};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// How long a result waits on its agent before it is sent, at most, ms.
+/// Maximum time that an agent buffers a result before sending it.
 const UNSENT_MS: TimeDelta = TimeDelta::from_secs(3);
 
-/// A check, with the revision that it checked.
+/// A monitor revision number and a check of that revision.
 pub(super) type Check = (i64, CheckReport);
 
-/// A region enters a state.
+/// A change in a region's state.
 #[derive(Debug, Clone)]
 pub(super) struct Transition {
     pub(super) at: Timestamp,
@@ -33,17 +33,19 @@ pub(super) struct Transition {
     pub(super) failure: Option<Box<FailureDetails>>,
 }
 
-/// The transitions of each region, in order.
+/// State transitions in chronological order, keyed by region ID.
 pub(super) type States = BTreeMap<RegionId, Vec<Transition>>;
 
-/// The transitions of a region up to `at`.
+/// Returns a region's transitions up to and including time `at`.
 pub(super) fn past(states: &States, region_id: Option<RegionId>, at: Timestamp) -> &[Transition] {
     let all = region_id.and_then(|id| states.get(&id)).map_or(&[][..], Vec::as_slice);
     &all[..all.partition_point(|transition| transition.at <= at)]
 }
 
-/// Takes the checks out of `history`, by region and in the order of their start. Adds the successes
-/// within `read` that agents only counted.
+/// Removes the checks from `history` and returns them by region, sorted by start time.
+///
+/// Successes within `read_range` that agents reported only as a count are expanded into individual
+/// checks.
 pub(super) fn checks(
     history: &mut History,
     read: &Range<Timestamp>,
@@ -54,6 +56,7 @@ pub(super) fn checks(
             found.entry(arrival.region_id).or_default().push((arrival.revision, check));
         }
     }
+
     for counted in &history.successes {
         let mut assignments = history.assignments.iter();
         let assignment = assignments.rfind(|one| {
@@ -66,6 +69,7 @@ pub(super) fn checks(
         let checks = (first..=last).map(|slot| (counted.revision, success(slots.due(slot))));
         found.entry(counted.region_id).or_default().extend(checks);
     }
+
     for checks in found.values_mut() {
         checks.sort_by_key(|(revision, check)| {
             (check.started_at, *revision, check.confirmation.map(|mark| mark.index))
@@ -79,7 +83,7 @@ fn success(started_at: Timestamp) -> CheckReport {
     CheckReport { slot: 0, confirmation: None, started_at, outcome, reason, message, failure: None }
 }
 
-/// The first check of each revision that shows that the region can check the target.
+/// Returns, for each revision, the first check that proves the region can check the target.
 pub(super) fn abilities(region_id: RegionId, checks: &[Check]) -> Vec<RegionAbility> {
     let mut first: BTreeMap<i64, Timestamp> = BTreeMap::new();
     for (revision, check) in checks {
@@ -87,6 +91,7 @@ pub(super) fn abilities(region_id: RegionId, checks: &[Check]) -> Vec<RegionAbil
             first.entry(*revision).or_insert(check.started_at);
         }
     }
+
     let ability = |(revision, at)| RegionAbility {
         region_id,
         revision,
@@ -96,7 +101,8 @@ pub(super) fn abilities(region_id: RegionId, checks: &[Check]) -> Vec<RegionAbil
     first.into_iter().map(ability).collect()
 }
 
-/// The transitions of a region, in order. `before` is the verdict before the first check.
+/// Computes a region's transitions in chronological order. `initial_verdict` is the verdict before
+/// the first check.
 pub(super) fn states(
     history: &History,
     region_id: RegionId,
@@ -109,6 +115,7 @@ pub(super) fn states(
     if let (Some(verdict), Some(revision)) = (before, history.in_force(window.read.start)) {
         timeline.begin(revision, verdict, window.read.start - TimeDelta::MILLISECOND);
     }
+
     for (number, mut check) in checks {
         let at = check.started_at;
         if check.outcome == Outcome::Fail && history.is_region_distrusted(region_id, at) {
@@ -118,13 +125,15 @@ pub(super) fn states(
             timeline.count(revision, check);
         }
     }
+
     timeline.wait_until(window.complete_through.min(window.read.end));
     timeline.transitions
 }
 
-/// The revision that judges a check of the revision `number`. An agent goes on until it learns of an
-/// edit. Such a check does not count during a pause, for another target, or in a region that the
-/// monitor has lost.
+/// Returns the revision against which to evaluate a check that ran with `revision_number`.
+///
+/// An agent keeps running the old revision until it learns of an edit. Such a check is ignored if
+/// the monitor has since been paused, given another target or removed from the region.
 pub(super) fn judged_by(
     history: &History,
     (region_id, number): (RegionId, i64),
@@ -133,6 +142,7 @@ pub(super) fn judged_by(
     let checked = history.revision(number)?;
     let newest = history.revisions.iter().rfind(|one| one.created_at <= at);
     let Some(later) = newest.filter(|one| one.number > number) else { return Some(checked) };
+
     let spec = &later.spec;
     let mut named = history.regions.iter().filter(|place| spec.regions.contains(&place.name));
     let has_region = spec.every_region() || named.any(|place| place.id == region_id);
@@ -140,21 +150,21 @@ pub(super) fn judged_by(
     (is_running && has_region && spec.has_target_of(&checked.spec)).then_some(later)
 }
 
-/// The reason of a failure that does not count, because its agent was distrusted.
+/// Reason given to a failure that is ignored because its agent was distrusted.
 const UNTRUSTED: &str = "unsupported_distrust";
 
 struct Timeline<'a> {
     history: &'a History,
     region_id: RegionId,
-    /// The newest counted check, and its revision.
+    /// The most recently processed check and its revision.
     last: Option<(Newest, &'a Revision)>,
     row: Option<StateRow>,
     transitions: Vec<Transition>,
 }
 
 impl<'a> Timeline<'a> {
-    /// Assumes that the region had the state of `verdict`. That matters only if its results
-    /// alternate, because any streak overrules it.
+    /// Initialises the region with the state that corresponds to `verdict`. This only matters if
+    /// results alternate, because any streak overrides the initial state.
     fn begin(&mut self, revision: &'a Revision, verdict: Verdict, at: Timestamp) {
         let (outcome, checks) = match verdict {
             Verdict::Up => (Outcome::Ok, 1),
@@ -174,7 +184,7 @@ impl<'a> Timeline<'a> {
         self.wait_until(check.started_at);
         let mut newest = None;
         if let Some((last, before)) = self.last {
-            // The counter takes checks one after the other.
+            // The streak counter requires consecutive slots and increasing start times.
             (check.slot, check.started_at) =
                 (last.slot + 1, check.started_at.max(last.started_at + TimeDelta::MILLISECOND));
             newest = Some(last);
@@ -184,12 +194,14 @@ impl<'a> Timeline<'a> {
                 revision = before;
             }
         }
+
         let (slot, started_at) = (check.slot, check.started_at);
         let thresholds = Thresholds::of(&revision.spec);
         let mut counter = StreakCounter::new(revision.number, thresholds, self.row.take(), newest);
         counter.step(&SlotReport::Check(CheckReport { confirmation: None, ..check }), started_at);
         self.row = counter.into_row();
         self.last = Some((Newest { slot, started_at }, revision));
+
         let row = self.row.as_ref();
         let state = row.map_or(RegionState::Up, |row| row.state);
         if state != self.state() {
@@ -203,8 +215,8 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    /// Carries the state into a new revision. As for the live verdict, its first success is enough
-    /// to end an outage.
+    /// Carries the state over to a new revision. As with the live verdict, the new revision's first
+    /// success is enough to end an outage.
     fn revise(&mut self, revision: &Revision, last: Newest, check: &CheckReport) -> Option<Newest> {
         let succeeds = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
         if succeeds && self.state() != RegionState::Up {
@@ -212,7 +224,9 @@ impl<'a> Timeline<'a> {
             self.row = None;
             return None;
         }
-        // The older revision's `stale_after` has judged the gap before this check.
+
+        // Hide the gap before this check, because it was already evaluated against the previous
+        // revision's `stale_after`.
         let started_at = check.started_at - TimeDelta::MILLISECOND;
         if let Some(row) = &mut self.row {
             (row.revision, row.observed_at) = (revision.number, Some(started_at));
@@ -220,7 +234,8 @@ impl<'a> Timeline<'a> {
         Some(Newest { started_at, ..last })
     }
 
-    /// Ends the state if the monitor was paused, or no check came for too long, before `now`.
+    /// Advances to `now`, making the state unknown if the monitor was paused or its results went
+    /// stale.
     fn wait_until(&mut self, now: Timestamp) {
         let Some((last, revision)) = self.last else { return };
         let paused = self.history.paused_after(revision.number).filter(|at| *at <= now);
@@ -228,9 +243,10 @@ impl<'a> Timeline<'a> {
         let is_stale = gap > Thresholds::of(&revision.spec).stale_after_ms;
         let missed = is_stale.then(|| {
             let due = last.started_at + interval_ms(&revision.spec).min(gap);
-            // An agent loses its last results when it is revoked. That is no gap in the data.
+            // A revoked agent loses its unsent results, so start the gap at the revocation instead.
             self.revoked_within(due..now.min(due + UNSENT_MS)).unwrap_or(due)
         });
+
         let Some(at) = missed.or(paused) else { return };
         if missed.is_none() {
             self.finish_recovery();
@@ -251,7 +267,8 @@ impl<'a> Timeline<'a> {
         own.map(|one| one.from).filter(|at| time.contains(at)).min()
     }
 
-    /// Ends a failure at its first good check if an edit or a pause cuts the recovery short.
+    /// Completes a recovery that was interrupted by an edit or a pause, dating it from the first
+    /// successful check.
     fn finish_recovery(&mut self) {
         let fails = |state| matches!(state, RegionState::Down | RegionState::Degraded);
         let row = self.row.as_ref().filter(|it| fails(it.state) && it.successes > 0);

@@ -1,40 +1,46 @@
-//! Makes incidents follow the record: each outage has one, with the outage's span.
+//! Reconciles incidents with the verdict history, so that each outage has an incident with the same
+//! time span.
 
 use super::{Cause, Outage, Window};
 use crate::ids::IncidentId;
 use crate::recovery::End;
 use crate::time::Timestamp;
 
-/// An incident of the monitor.
+/// A stored incident to compare with the verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownIncident {
     pub id: IncidentId,
     pub started_at: Timestamp,
-    /// When its outage ended, or else when it resolved. `None` while it is open.
+    /// When the outage ended or, failing that, when the incident was resolved. `None` while the
+    /// incident is open.
     pub ended_at: Option<Timestamp>,
-    /// When it last reached its quorum or widened. `None`: it was never down.
+    /// When the incident last reached the quorum or escalated in scope, or `None` if it was never
+    /// down.
     pub last_down_at: Option<Timestamp>,
-    /// When people were first notified that it is down.
+    /// When users were first notified of the outage.
     pub notified_at: Option<Timestamp>,
     pub flaps: bool,
-    /// It is about a failure rate, and has the span of that.
+    /// Whether the incident reports a high failure rate, in which case it spans that period rather
+    /// than an outage.
     pub is_rate: bool,
-    /// The monitor was up throughout, and only single regions failed or were slow.
+    /// Whether the monitor stayed up throughout, with only individual regions failing or slow.
     pub is_local: bool,
 }
 
-/// A change that makes the incidents agree with the record.
+/// A change that makes the incidents consistent with the verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Repair<'a> {
-    /// The outage is over, and has no incident.
+    /// Creates an incident for a finished outage that has none.
     Missing(&'a Outage),
-    /// The span of an incident, as far as the record shows it.
+    /// Corrects an incident's start and recovery times, where the history establishes them.
     Span { incident_id: IncidentId, started_at: Option<Timestamp>, recovered_at: Option<Timestamp> },
-    /// The live verdict has missed a recovery. The open incident ends, and `next` gets its own.
+    /// Resolves the open incident at a recovery that the live verdict missed, and opens a new
+    /// incident for `next`.
     Split { recovered_at: Timestamp, end: End, next: &'a Outage },
 }
 
-/// Compares the outages of a window with the incidents that touch it.
+/// Compares the outages in a window with the incidents that overlap the window, and returns the
+/// repairs needed.
 pub fn repairs<'a>(
     outages: &'a [Outage],
     incidents: &[KnownIncident],
@@ -44,6 +50,7 @@ pub fn repairs<'a>(
     let is_late = cause == Cause::Late;
     let owners: Vec<Option<IncidentId>> =
         outages.iter().map(|outage| owner(outage, incidents, window, is_late)).collect();
+
     let mut repairs = Vec::new();
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
         let own = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
@@ -52,21 +59,26 @@ pub fn repairs<'a>(
         repairs.extend(of_incident(incident, own, window, cause));
         repairs.extend(earlier.iter().copied().map(Repair::Missing));
     }
+
     let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
-        // The incident below the quorum already reports a brief overlap of its regions.
+        // A brief overlap of regional failures is already reported by the incident below the
+        // quorum.
         let was_seen = (!is_late && !outage.is_news()) || outage.worst.is_rate();
-        // The live verdict may have taken it for a part of the rate.
+        // The live verdict may have treated the outage as part of a failure rate incident.
         let reports = |incident: &KnownIncident| was_seen || (incident.is_rate && !is_late);
         let is_known = incidents.iter().any(|it| reports(it) && overlap(it, outage));
         owner.is_none() && outage.ended_at.is_some() && !is_known && cause != Cause::Upgrade
     };
+
     let missing = outages.iter().zip(&owners).filter(is_missing);
     repairs.extend(missing.map(|(outage, _)| Repair::Missing(outage)));
     repairs
 }
 
-/// The position in `own` of the outage that people were notified of. A notification may wait
-/// through an absence until a later outage. The incident then belongs to that outage.
+/// Returns the index in `outages` of the outage that users were notified of.
+///
+/// While the system is offline, a notification may be delayed until a later outage. The incident
+/// then belongs to that later outage.
 fn notified_outage(
     incident: &KnownIncident,
     own: &[&Outage],
@@ -75,14 +87,14 @@ fn notified_outage(
 ) -> usize {
     let may_move =
         !incident.flaps && cause != Cause::Upgrade && window.range.start <= incident.started_at;
-    let notified_at = incident.notified_at.filter(|_| may_move);
+    let notified_at = if may_move { incident.notified_at } else { None };
     let begins =
         |outage: &&Outage| outage.follows_recovery && Some(outage.started_at) <= notified_at;
     own.iter().rposition(begins).unwrap_or(0)
 }
 
-/// The repairs of an incident that overlaps the outages `own`. Unless it flaps, it keeps only those
-/// before the first recovery.
+/// Returns the repairs for an incident that overlaps `outages`. Unless the incident is flapping, it
+/// keeps only the outages before the first recovery.
 fn of_incident<'a>(
     incident: &KnownIncident,
     own: &[&'a Outage],
@@ -92,12 +104,14 @@ fn of_incident<'a>(
     let (Some(&first), Some(&last)) = (own.first(), own.last()) else { return Vec::new() };
     let (started_at, recovered_at) = span(incident, (first, last), window);
     let span = |recovered_at| Repair::Span { incident_id: incident.id, started_at, recovered_at };
+
     let is_open = incident.ended_at.is_none();
     let may_split = !incident.flaps && cause != Cause::Upgrade;
     let recovers_before = |place: &usize| may_split && own[*place].follows_recovery;
     let Some(second) = (1..own.len()).find(recovers_before) else {
         return vec![span(recovered_at)];
     };
+
     let recovered_at = own[second - 1].ended_at;
     let newest = (1..own.len()).rfind(recovers_before).filter(|_| is_open);
     let over = &own[second..newest.unwrap_or(own.len())];
@@ -107,13 +121,17 @@ fn of_incident<'a>(
         }
         None => vec![span(recovered_at)],
     };
-    // An outage that lasts beyond the window gets its incident from the next one.
+
+    // Skip outages that continue beyond the window, because the next window creates their
+    // incidents.
     repairs.extend(over.iter().copied().filter(|it| it.ended_at.is_some()).map(Repair::Missing));
     repairs
 }
 
-/// The incident that reports an outage. An incident that was open during an absence does not report
-/// another outage that began and ended in that time.
+/// Returns the ID of the incident that reports `outage`.
+///
+/// An incident that stayed open while no results were arriving doesn't cover a separate outage that
+/// started and ended during that gap.
 fn owner(
     outage: &Outage,
     incidents: &[KnownIncident],
@@ -124,7 +142,7 @@ fn owner(
         let is_separate = |down_at: Timestamp| {
             is_late && down_at < outage.started_at && outage.ended_at.is_some() && !incident.flaps
         };
-        // Nobody knows yet whether the outage lasts until an incident after the window.
+        // Ignore incidents that start after the window, because the outage may not last until then.
         incident.started_at <= window.range.end
             && overlap(incident, outage)
             && incident
@@ -139,8 +157,8 @@ pub(super) fn overlap(incident: &KnownIncident, outage: &Outage) -> bool {
         && incident.ended_at.is_none_or(|end| outage.started_at <= end)
 }
 
-/// The start and the end of an incident, if the window shows them. It may have further outages
-/// before and after the window.
+/// Returns an incident's start and end times, where the window establishes them. The incident may
+/// include other outages before or after the window.
 fn span(
     incident: &KnownIncident,
     (first, last): (&Outage, &Outage),

@@ -1,4 +1,4 @@
-//! Compares a computed record with the stored one.
+//! Compares a recomputed verdict history with the stored history.
 
 use super::{verdict_at, within};
 use crate::correlation::Verdict;
@@ -8,23 +8,24 @@ use crate::uptime::VerdictChange;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// Shorter corrections are not worth an explanation, ms.
+/// Minimum duration of a correction that is reported to users.
 const NOTABLE_MS: TimeDelta = TimeDelta::from_secs(1);
-/// How many corrections of one step are kept for explanations.
+/// Maximum number of corrections reported per recomputation step.
 const CORRECTIONS: usize = 100;
 
-/// How the stored record changes.
+/// The changes to make to the stored verdict history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Rewrite {
-    /// What replaces the stored changes from the start of the range up to and including its end.
-    /// `None`: they are right.
+    /// Replacement for the stored changes in the range, including its end, or `None` if the stored
+    /// changes are correct.
     pub changes: Option<Vec<VerdictChange>>,
     pub corrections: Vec<Correction>,
-    /// Since when the record has its last verdict, if the live path wrote another one ahead.
+    /// When the last computed verdict started, if it differs from the verdict that live evaluation
+    /// has already stored for the end of the range.
     pub differs_since: Option<Timestamp>,
 }
 
-/// A time whose verdict was corrected.
+/// A period whose verdict was corrected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Correction {
     pub range: Range<Timestamp>,
@@ -33,7 +34,7 @@ pub struct Correction {
 }
 
 impl Correction {
-    /// Says what was corrected at the time `corrected_at`.
+    /// Describes the correction, which was made at `corrected_at`, for display to users.
     pub fn sentence(&self, corrected_at: Timestamp) -> String {
         let word = |verdict: Option<Verdict>| verdict.map_or("not checked", Verdict::as_str);
         format!(
@@ -47,15 +48,18 @@ impl Correction {
     }
 }
 
-/// Replaces `stored` by `computed` within `range`. The verdicts after the range stay.
+/// Returns the changes that replace `stored` with `computed` within `range`. Later verdicts are
+/// preserved.
 pub fn rewrite(
     stored: &[VerdictChange],
     computed: &[VerdictChange],
     range: &Range<Timestamp>,
 ) -> Rewrite {
     let (since, last) = computed.last().copied().unwrap_or((range.start, None));
-    // The live path writes nothing for a monitor that has never had a verdict.
+    // Live evaluation stores nothing for a monitor that has never had a verdict, so treat that as
+    // matching `Unknown`.
     let ahead = verdict_at(stored, range.end).or(last.filter(|last| *last == Verdict::Unknown));
+
     let mut changes = vec![(
         range.start - TimeDelta::MILLISECOND,
         verdict_at(stored, range.start - TimeDelta::MILLISECOND),
@@ -63,6 +67,7 @@ pub fn rewrite(
     changes.extend(computed.iter().copied().chain([(range.end, ahead)]));
     changes.dedup_by_key(|(_, verdict)| *verdict);
     changes.remove(0);
+
     let replaced = stored.iter().filter(|(at, _)| (range.start..=range.end).contains(at));
     Rewrite {
         corrections: corrections(&within(stored, range), computed, range),
@@ -83,6 +88,7 @@ fn corrections(
         before: verdict_at(stored, pair[0]),
         after: verdict_at(computed, pair[0]),
     });
+
     let notable = |one: &Correction| {
         let was_checked = one.before.is_some() || one.after == Some(Verdict::Down);
         one.before != one.after && was_checked && one.range.end - one.range.start >= NOTABLE_MS

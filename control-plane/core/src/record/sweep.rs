@@ -1,4 +1,4 @@
-//! Goes through the states of all regions, and computes the verdicts.
+//! Computes verdicts by sweeping through all regions' state transitions in time order.
 
 use super::failures::FailureFinder;
 use super::outages::OutageFinder;
@@ -24,6 +24,7 @@ pub(super) fn sweep(
     moments.extend(states.values().flatten().map(|transition| transition.at));
     moments.extend(rates.moments());
     moments.extend(stored.iter().map(|(since, _)| *since).chain([window.read.start]));
+
     let (mut changes, mut finder) = (Vec::new(), OutageFinder::new(states));
     let mut regions = FailureFinder::default();
     for at in moments.range(window.read.clone()).copied() {
@@ -38,6 +39,7 @@ pub(super) fn sweep(
             (None, job) => job.and(written),
         };
         changes.push((at, verdict));
+
         if at < window.range.end {
             if let Some(seen) = &evaluation {
                 regions.follow(seen, at);
@@ -45,8 +47,10 @@ pub(super) fn sweep(
             finder.follow(checked.zip(evaluation), at);
         }
     }
+
     changes.dedup_by_key(|(_, verdict)| *verdict);
     skip_first_wait(&mut changes, history, window);
+
     let (start, mut outages) = (window.range.start, finder.outages);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > start));
     if let (Some(first), Some((since, Some(Verdict::Down)))) =
@@ -54,12 +58,14 @@ pub(super) fn sweep(
     {
         first.started_at = first.started_at.min(since);
     }
+
     let mut failures = regions.failures;
     failures.retain(|failure| failure.ended_at.is_none_or(|at| at > start));
     Record { changes: within(&changes, &window.range), outages, failures }
 }
 
-/// Whether the regions were healthy, but did not agree.
+/// Returns `true` if the regions were healthy but their responses violated the monitor's `agree`
+/// rule.
 fn differ(spec: &MonitorSpec, seen: &Evaluation, written: Option<Verdict>) -> bool {
     !spec.agree.is_empty() && seen.verdict == Verdict::Up && written == Some(Verdict::Degraded)
 }
@@ -96,8 +102,8 @@ fn evaluation(
     evaluate_votes(history.regions_at(spec, at).into_iter().map(view), spec.policy.quorum)
 }
 
-/// The wait for the first checks of a new or resumed monitor is not unknown time, unless it is
-/// longer than `stale_after`.
+/// Clears the `Unknown` verdict while a new or resumed monitor waits for its first checks, unless
+/// the wait exceeds `stale_after`.
 fn skip_first_wait(changes: &mut [VerdictChange], history: &History, window: &Window) {
     for place in 0..changes.len() {
         let (at, verdict) = changes[place];

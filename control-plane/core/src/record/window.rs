@@ -1,4 +1,4 @@
-//! Decides when an outdated record is computed, which part of it, and what remains.
+//! Schedules the recomputation of outdated verdict history, and splits the work into windows.
 
 use super::Rewrite;
 use crate::correlation::Thresholds;
@@ -8,31 +8,31 @@ use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::ops::Range;
 
-/// A result that arrives this long after its check has ended is late, ms. Agents send a batch at
-/// least every ten seconds.
+/// A result is late if it arrives this long after its check ended. Agents send a batch at least
+/// every ten seconds.
 pub const LATE_AFTER_MS: TimeDelta = TimeDelta::from_secs(30);
-/// How long the notification of an end waits at most for late results, ms.
+/// Maximum time that a recovery notification waits for late results.
 pub const HOLD_MS: TimeDelta = TimeDelta::from_secs(75);
-/// How long a mark waits for agents that are online but still send their backlog, ms.
+/// Maximum time that recomputation waits for online agents to finish sending their backlog.
 const BACKLOG_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
-/// How long a mark waits for a pause if the monitor keeps changing, ms.
+/// Maximum time that recomputation is postponed while the monitor's state keeps changing.
 const CHANGES_WAIT_MS: TimeDelta = TimeDelta::from_secs(15);
-/// How far an agent without a backlog may be behind, ms: the longest timeout, and one batch.
+/// Maximum lag of an agent that has no backlog: the longest check timeout plus one batch interval.
 const BEHIND_MS: TimeDelta = TimeDelta::from_secs(75);
-/// The shortest and the longest pause before a mark is tried again, ms.
+/// Minimum and maximum delay before retrying a recomputation.
 const RETRY_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(1), TimeDelta::from_mins(5));
-/// About how many checks of a region one step computes.
+/// Approximate number of checks per region to process in one step.
 const STEP_CHECKS: i64 = 8_000;
-/// Over how many intervals a check can influence the verdict at most.
+/// Maximum number of check intervals over which one check can influence the verdict.
 const INFLUENCE_CHECKS: i64 = 2_000;
-/// Over how many intervals a check can influence a failure rate: those that a region remembers, and
-/// those in which the rate is found.
+/// Number of check intervals over which one check can influence a failure rate: a region's window
+/// of recent checks, plus the time needed to detect the rate.
 const RATE_CHECKS: i64 = 2 * crate::failure_rate::CHECKS as i64;
 
-/// Why a record is outdated.
+/// The reason that a monitor's verdict history is outdated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
-    /// An older version wrote it. Its outages notify nobody.
+    /// The history was written by an older version. Outages found in it trigger no notifications.
     Upgrade,
     /// The live verdict or the state of a region changed.
     Change,
@@ -42,29 +42,29 @@ pub enum Cause {
 
 words!(Cause, "cause of a mark", Upgrade = "upgrade", Change = "change", Late = "late");
 
-/// A time in which a monitor's record must be computed again.
+/// A request to recompute a time range of a monitor's verdict history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
     pub cause: Cause,
     pub from: Timestamp,
     pub until: Timestamp,
-    /// Since when it waits.
+    /// When the range was marked as outdated.
     pub marked_at: Timestamp,
 }
 
-/// The part of a record that one step computes.
+/// The time range of verdict history that is computed in one step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Window {
     pub range: Range<Timestamp>,
-    /// The checks that influence `range` were due within this time.
+    /// The due times of the checks to load, covering every check that can influence `range`.
     pub read: Range<Timestamp>,
-    /// No earlier results are expected any more. A gap after it may still be filled.
+    /// The time up to which all results have arrived. Later gaps may still be filled.
     pub complete_through: Timestamp,
 }
 
 impl Mark {
-    /// Whether the results are complete enough. Online agents have reported everything up to
-    /// `complete_through`.
+    /// Returns `true` if enough results have arrived to recompute. Online agents have reported all
+    /// results up to `complete_through`.
     pub fn is_ready(&self, complete_through: Timestamp, now: Timestamp) -> bool {
         let waited = now - self.marked_at;
         complete_through >= self.until
@@ -72,13 +72,13 @@ impl Mark {
             || !(TimeDelta::ZERO..BACKLOG_WAIT_MS).contains(&waited)
     }
 
-    /// When to try again. The pause grows while the mark waits.
+    /// Returns the time of the next attempt. The delay grows with the age of the request.
     pub fn retry_at(&self, now: Timestamp) -> Timestamp {
         now + ((now - self.marked_at) / 8).clamp(RETRY_MS.0, RETRY_MS.1)
     }
 
-    /// The next part to compute. All inputs from `kept_from` on are stored. `None` if there is
-    /// nothing to compute.
+    /// Returns the next window to compute, or `None` if there is nothing to do. Inputs are only
+    /// available from `retained_from` onwards.
     pub fn window(
         &self,
         revisions: &[Revision],
@@ -88,12 +88,14 @@ impl Mark {
     ) -> Option<Window> {
         let first = revisions.first()?;
         let begun = revisions.partition_point(|revision| revision.created_at <= self.from);
-        // The revision before the one in force may have made the last checks.
+        // Include the revision before the active one, because it may have produced the most recent
+        // checks.
         let specs = || revisions[begun.saturating_sub(2)..].iter().map(|one| &one.spec);
         let influence = specs().map(influence_ms).max()?;
         let start = self.from.saturating_sub(influence).max(earliest(first, kept_from, influence));
         let step = specs().map(interval_ms).min()?.saturating_mul(STEP_CHECKS);
-        // An agent that stays behind must not stop the record for ever.
+
+        // Limit the lag, so that an agent that never catches up can't block recomputation forever.
         let complete_through = complete_through.clamp(now - BACKLOG_WAIT_MS, now);
         let last = if self.cause == Cause::Upgrade { self.until } else { Timestamp::MAX };
         let end = start.max(self.from).saturating_add(step).min(complete_through).min(last);
@@ -102,20 +104,23 @@ impl Mark {
         (start < end).then_some(Window { range: start..end, read, complete_through })
     }
 
-    /// Whether `window` shows what the mark is about, so that a notification may rely on it.
+    /// Returns `true` if `window` covers the outdated range, so that notifications can rely on the
+    /// recomputed history.
     pub fn is_covered_by(&self, window: &Window) -> bool {
         window.is_last() && (self.cause == Cause::Late || window.range.end >= self.until)
     }
 
-    /// What remains after a step. While the record differs from the live verdict, the mark stays,
-    /// because one of them will change.
+    /// Returns the work remaining after a step, if any.
+    ///
+    /// The request stays pending while the history disagrees with the live verdict, because one of
+    /// the two is going to change.
     pub fn remainder(&self, window: &Window, rewrite: &Rewrite) -> Option<Self> {
         let end = window.range.end;
         let from = match (self.cause, rewrite.differs_since) {
             (Cause::Upgrade, _) => (end < self.until).then_some(end)?,
             _ if !window.is_last() => end,
             (_, Some(since)) => since.max(self.from),
-            // Results that are still to come late make a new mark.
+            // Downgrade the cause, because any further late results will create a new request.
             (_, None) => {
                 let rest = Self { cause: Cause::Change, from: end, marked_at: end, ..*self };
                 return (end < self.until).then_some(rest);
@@ -126,8 +131,8 @@ impl Mark {
 }
 
 impl Window {
-    /// The same with the reach of a failure rate, which counts from long before the check that shows
-    /// it. All inputs from `kept_from` on are stored.
+    /// Extends the window to account for a failure rate, which starts long before the check that
+    /// reveals it. Inputs are only available from `retained_from` onwards.
     #[must_use]
     pub fn widened(&self, revisions: &[Revision], kept_from: Timestamp, now: Timestamp) -> Self {
         let Some((first, last)) = revisions.first().zip(revisions.last()) else {
@@ -146,13 +151,14 @@ impl Window {
         Self { range: start..self.range.end, read: read_from..read_until, ..*self }
     }
 
-    /// Whether no later results are complete.
+    /// Returns `true` if the window reaches the end of the complete results.
     pub fn is_last(&self) -> bool {
         self.range.end >= self.complete_through
     }
 }
 
-/// From when on everything is stored that influences the verdict. `first` is the oldest revision.
+/// Returns the earliest time for which all inputs to the verdict are still stored. `oldest` is the
+/// oldest stored revision.
 fn earliest(first: &Revision, kept_from: Timestamp, influence: TimeDelta) -> Timestamp {
     match first.number == 1 && kept_from <= first.created_at {
         true => first.created_at,
@@ -160,7 +166,7 @@ fn earliest(first: &Revision, kept_from: Timestamp, influence: TimeDelta) -> Tim
     }
 }
 
-/// How far before and after its start a check can influence the verdict, ms.
+/// Returns how far before and after its start a check can influence the verdict.
 fn influence_ms(spec: &MonitorSpec) -> TimeDelta {
     let Thresholds { fail_after, recover_after, stale_after_ms } = Thresholds::of(spec);
     let checks = i64::from(fail_after) + i64::from(recover_after) + 1;

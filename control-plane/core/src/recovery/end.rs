@@ -1,19 +1,19 @@
-//! How an incident ends.
+//! The ways in which an incident can be resolved.
 
 use super::Proof;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 
-/// The end of an incident.
+/// How an incident was resolved: with or without a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
     Recovered(Proof),
-    /// The failure may go on.
+    /// The incident was closed even though the subject may still be failing.
     Unrecovered(Ending),
 }
 
-/// How an incident ended.
+/// The category of an incident's resolution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EndKind {
     Recovered,
@@ -21,7 +21,7 @@ pub enum EndKind {
     Superseded,
 }
 words!(
-    /// `recovered`: a good observation shows it. `no_longer_watched`: nobody observes it any more. `superseded`: it does not count as this failure any more.
+    /// How the incident was resolved. `recovered`: a healthy observation confirmed the recovery. `no_longer_watched`: the subject is no longer monitored. `superseded`: the condition no longer counts as this failure.
     EndKind,
     "kind of end",
     Recovered = "recovered",
@@ -29,32 +29,32 @@ words!(
     Superseded = "superseded"
 );
 
-/// Why an incident ends without a recovery.
+/// The reason that an incident was closed without a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
     /// The subject was deleted, removed or revoked.
     Deleted,
     Disabled,
-    /// The rule that found the failure was turned off, or does not apply any more.
+    /// The rule that detected the failure was disabled or no longer applies.
     RuleOff,
-    /// Every region that saw the failure was removed or revoked.
+    /// Every region that reported the failure was removed or revoked.
     Rescoped,
-    /// A backup was restored in which nobody had been notified of the incident. The next
-    /// checks open another one if the target still fails.
+    /// The incident was restored from a backup taken before anyone was notified. If the target is
+    /// still failing, the next checks open a new incident.
     Restored,
-    /// Nothing is left to observe the subject by.
+    /// There is no remaining source of data about the subject.
     Unobserved,
-    /// The quorum has become higher than the number of failing regions.
+    /// The quorum now exceeds the number of failing regions.
     Quorum,
-    /// Only distrusted agents saw the failure.
+    /// Only distrusted agents reported the failure.
     Distrusted,
-    /// A slowdown has lasted so long that it is the usual duration.
+    /// A slowdown lasted so long that it became the new baseline.
     Usual,
-    /// The subject was changed, so the failure says nothing about it.
+    /// The subject was edited, so the failure no longer applies.
     Changed,
 }
 words!(
-    /// Why an incident ended without a recovery.
+    /// The reason that an incident was resolved without a recovery.
     Ending as EndReason,
     "reason of an end",
     Deleted = "deleted",
@@ -70,7 +70,8 @@ words!(
 );
 
 impl Ending {
-    /// Why a change of the specification ends the incident. `None`: it does not.
+    /// Returns the reason that editing a monitor closes its incident, or `None` if the incident
+    /// stays open.
     pub fn of(before: &MonitorSpec, after: &MonitorSpec) -> Option<Self> {
         (before.enabled && !after.enabled).then_some(Self::Disabled)
     }
@@ -83,7 +84,7 @@ impl Ending {
     }
 }
 
-/// An end as it is stored.
+/// The stored form of a [`ResolutionOutcome`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndFacts {
     pub kind: EndKind,
@@ -92,7 +93,7 @@ pub struct EndFacts {
 }
 
 impl EndFacts {
-    /// Whether its subject was deleted or disabled.
+    /// Returns `true` if the incident was closed because its subject was deleted or disabled.
     pub fn is_stopped(self) -> bool {
         matches!(self.reason, Some(Ending::Deleted | Ending::Disabled))
     }

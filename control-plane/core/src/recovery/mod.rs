@@ -1,4 +1,4 @@
-//! Green needs evidence: what shows that a failure is over, and how else an incident can end.
+//! Proof of recovery, and the ways in which an incident can be resolved without such proof.
 
 mod end;
 mod proof;

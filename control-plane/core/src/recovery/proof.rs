@@ -1,14 +1,15 @@
-//! A good observation that is newer than a failure.
+//! Proof of recovery: a healthy observation that is newer than the failure.
 
 use crate::correlation::{RegionState, RegionView};
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// Shows that a failure is over. Only an observation makes one, and no recovery is without one.
+/// Proof that a subject has recovered. It can only be constructed from an observation, and every
+/// recovery requires one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proof(());
 
-/// A region that saw a failure, or whose missing data left the failure unconfirmed.
+/// A region that reported a failure, or whose missing data left the failure unconfirmed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailedRegion {
     pub region: String,
@@ -38,8 +39,8 @@ impl Proof {
         (observed_at >= earliest_valid || earliest_valid > now).then_some(Self(()))
     }
 
-    /// The proof of a region that has `failed`, and whose own checks have improved since. If no
-    /// region has failed, any that is up will do.
+    /// Returns a proof if the checks from any `failed` region have improved. If `failed` is empty,
+    /// any region that is up is sufficient.
     pub(crate) fn of_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
         let has_improved = |view: &RegionView| {
             let before = failed.iter().find(|it| it.region == view.region).map(|it| it.state);
@@ -55,7 +56,7 @@ impl Proof {
 }
 
 impl FailedRegion {
-    /// Those of `regions` that have one of `states`.
+    /// Returns the `regions` that are in one of the given `states`.
     pub fn among(regions: &[RegionView], states: &[RegionState]) -> Vec<Self> {
         let failed = regions.iter().filter(|view| states.contains(&view.state));
         failed.map(|view| Self { region: view.region.clone(), state: view.state }).collect()

@@ -3,7 +3,7 @@
 use crate::selection::Member;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many values each label of these monitors has.
+/// Counts the distinct values of each label across the given monitors.
 pub fn label_values<'a>(members: &[Member<'a>]) -> BTreeMap<&'a str, usize> {
     let identities = members.iter().flat_map(|member| &member.parts).map(|part| part.1);
     let mut counts = BTreeMap::new();
@@ -13,7 +13,7 @@ pub fn label_values<'a>(members: &[Member<'a>]) -> BTreeMap<&'a str, usize> {
     counts
 }
 
-/// The labels with the fewest values, which have at most `most` together.
+/// Selects the labels with the fewest distinct values, up to a total of `max_groups` values.
 pub fn group_labels<'a>(values: &BTreeMap<&'a str, usize>, most: usize) -> Vec<&'a str> {
     let sorted: BTreeSet<_> = values.iter().map(|(label, count)| (*count, *label)).collect();
     let fitting = sorted.into_iter().scan(0, |groups, (count, label)| {

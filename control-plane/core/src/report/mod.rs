@@ -1,4 +1,4 @@
-//! The figures of reports, and the schedules that mail them.
+//! Statistics for uptime reports, and the schedules for emailing those reports.
 
 mod groups;
 mod outages;

@@ -1,25 +1,27 @@
-//! Lists the outages of a monitor, with their incidents.
+//! Lists a monitor's outages and matches them to incidents.
 
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{CorrectionKind, MonitorPast, OutageIncident, State, Timeline, overlap};
 use std::ops::Range;
 
-/// An outage that touches the time of a report.
+/// An outage that overlaps the reporting period.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedOutage<'a> {
-    /// Its whole span. One that goes on ends at `i64::MAX`.
+    /// The outage's full time range. An ongoing outage ends at `i64::MAX`.
     pub time: Range<Timestamp>,
-    /// The part that lowers the uptime of the report, ms.
+    /// The duration that counts as downtime in the report.
     pub counted_ms: TimeDelta,
-    /// No check saw it.
+    /// Whether the outage was added manually rather than detected by a check.
     pub is_added: bool,
-    /// Pausing, deleting, another quorum and missing data are no recovery.
+    /// Time to recovery. Pausing or deleting the monitor, changing its quorum and missing data
+    /// don't count as recoveries.
     pub recovered_after_ms: Option<TimeDelta>,
     pub incident: Option<&'a OutageIncident>,
     pub acknowledged_after_ms: Option<TimeDelta>,
 }
 
-/// The outages that touch `times`, in order. Those in maintenance or excluded are listed too.
+/// Returns the outages that overlap `periods` in chronological order, including excluded outages
+/// and outages during maintenance.
 pub fn outages<'a>(
     past: &MonitorPast,
     incidents: &'a [OutageIncident],
@@ -27,12 +29,14 @@ pub fn outages<'a>(
 ) -> Vec<ReportedOutage<'a>> {
     let added = Timeline::during(&past.times(CorrectionKind::Outage), State::Down);
     let (all, counted) = (past.record.zip(&added, Ord::max), past.corrected().within(times));
+
     let mut found: Vec<ReportedOutage<'_>> = Vec::new();
     for mut time in all.outages(Timestamp::MIN..Timestamp::MAX) {
         let incident = incidents.iter().find(|it| !overlap(&it.time, &time).is_empty());
         let has_same_incident =
             |it: &ReportedOutage<'_>| incident.is_some() && it.incident == incident;
-        // An outage goes on through a time without data.
+
+        // Merge with the previous outage if only missing data separates the two.
         let earlier = found.pop_if(|last| {
             has_same_incident(last)
                 && all.spent(last.time.end..time.start).known() == TimeDelta::ZERO
@@ -43,7 +47,9 @@ pub fn outages<'a>(
         if is_unresolved && incident.is_some_and(|it| it.time.end == Timestamp::MAX) {
             time.end = Timestamp::MAX;
         }
-        // A flapping monitor has several outages in one incident, and one acknowledgement.
+
+        // A flapping monitor has several outages in one incident. Attribute the acknowledgement to
+        // the first outage only.
         let first = incident.filter(|_| !found.last().is_some_and(has_same_incident));
         let acknowledged_at = first.and_then(|it| it.acknowledged_at);
         let is_unrecovered = incident.is_some_and(|it| it.is_unrecovered);
@@ -59,6 +65,7 @@ pub fn outages<'a>(
             time,
         });
     }
+
     found.retain(|outage| times.iter().any(|time| !overlap(time, &outage.time).is_empty()));
     found
 }

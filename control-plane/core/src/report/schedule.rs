@@ -1,4 +1,4 @@
-//! A schedule that mails a report after each day, week or month.
+//! Schedules for emailing a report after each day, week or month.
 
 use crate::calendar::{Calendar, CalendarUnit};
 use crate::notification::suppression::line_problem;
@@ -14,42 +14,43 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use std::ops::Range;
 
 const MINUTE_MS: TimeDelta = TimeDelta::from_mins(1);
-/// A report waits this long after its period, so that late results are in it, ms.
+/// Delay between the end of a period and its report, which allows late results to be included.
 const DELAY_MS: TimeDelta = TimeDelta::from_mins(60);
-/// They take about three days.
+/// Maximum number of delivery attempts, which span about three days.
 const ATTEMPTS: i64 = 75;
 
-/// A schedule that mails a report, an hour after each period has ended.
+/// A schedule that emails a report one hour after the end of each period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = NewReportSchedule))]
 #[serde(deny_unknown_fields)]
 pub struct ScheduleSpec {
-    /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
+    /// The schedule's name: up to 63 letters, digits and hyphens. Must be unique within the
+    /// organisation.
     #[serde(deserialize_with = "slugs")]
     pub name: String,
-    /// The heading of the report, and the subject of the mail.
+    /// The report's heading, also used as the email subject.
     #[serde(default, deserialize_with = "trimmed")]
     pub title: Option<String>,
-    /// E-mail addresses. Each gets its own mail.
+    /// The recipients' email addresses. Each recipient receives a separate email.
     #[serde(deserialize_with = "list")]
     pub to: Vec<String>,
-    /// The period of a report. The default is `month`.
+    /// The period that each report covers. Defaults to `month`.
     #[serde(default, deserialize_with = "unit")]
     pub every: CalendarUnit,
-    /// The time zone of the periods. The default is UTC.
+    /// The time zone in which periods start and end. Defaults to UTC.
     #[serde(default, deserialize_with = "trimmed")]
     pub time_zone: Option<String>,
-    /// The names of the monitors. Without this and `labels`, the report has all monitors.
+    /// Names of the monitors to include. Omit both this field and `labels` to include all monitors.
     #[serde(default, deserialize_with = "slugs")]
     pub monitors: Vec<String>,
-    /// A monitor counts while it has all of these labels.
+    /// Includes each monitor for the time during which it had all of these labels.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = std::collections::BTreeMap<String, String>))]
     pub labels: Labels,
-    /// The label by whose values the report groups monitors.
+    /// The label to group monitors by.
     #[serde(default, deserialize_with = "trimmed")]
     pub group_by: Option<String>,
-    /// `true` leaves out targets and internal names.
+    /// Set to `true` to omit targets and internal names from the report.
     #[serde(default)]
     pub public: bool,
 }
@@ -67,14 +68,15 @@ impl ScheduleSpec {
         Calendar::new(self.time_zone.as_deref())
     }
 
-    /// The first period whose report is due later than `after`, and when it is due.
+    /// Returns the first period whose report is due after the given time, and the report's due
+    /// time.
     pub fn next(&self, after: Timestamp) -> (Range<Timestamp>, Timestamp) {
         let period = self.calendar().period(self.every, after - DELAY_MS);
         let due_at = period.end + DELAY_MS;
         (period, due_at)
     }
 
-    /// Every rule that it breaks. Whether its monitors exist is not checked here.
+    /// Returns all validation errors. This doesn't check that the monitors exist.
     pub fn check(&self) -> Vec<FieldProblem> {
         let mut problems = [self.selection().check(), check_recipients(&self.to, "to")].concat();
         problems.extend(self.time_zone.as_deref().and_then(check_time_zone));
@@ -86,7 +88,8 @@ impl ScheduleSpec {
     }
 }
 
-/// When a mail is tried again after `attempts` failures. The pause doubles up to about an hour.
+/// Returns when to retry an email that has failed `attempts` times, or `None` to give up. The delay
+/// doubles up to about an hour.
 pub fn retry_at(attempts: i64, now: Timestamp) -> Option<Timestamp> {
     (attempts < ATTEMPTS).then(|| now + MINUTE_MS * (1 << (attempts - 1).clamp(0, 6)))
 }

@@ -1,4 +1,4 @@
-//! The sums behind a row of a report.
+//! Accumulates the statistics for one row of a report.
 
 use super::outages;
 use crate::series::Histogram;
@@ -6,7 +6,7 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorPast, OutageIncident, TimeSpent};
 use std::ops::Range;
 
-/// The mean of some durations.
+/// A running mean of durations.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Mean {
     sum_ms: TimeDelta,
@@ -24,23 +24,24 @@ impl Mean {
     }
 }
 
-/// The figures of one monitor, or the sums of several.
+/// Report statistics for one monitor, or summed over several.
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
     pub monitors: usize,
     pub time: TimeSpent,
-    /// Without corrections.
+    /// Time spent in each state before manual corrections are applied.
     pub measured: TimeSpent,
     pub unchecked_ms: TimeDelta,
     pub checks: Histogram,
-    /// The outages that lower the uptime.
+    /// Number of outages that count as downtime.
     pub outages: usize,
     pub to_acknowledge: Mean,
     pub to_recover: Mean,
 }
 
 impl Tally {
-    /// Adds these times of a monitor, without their checks.
+    /// Adds a monitor's uptime and outages during `periods`. This doesn't update the `checks`
+    /// histogram.
     pub fn add_monitor(
         &mut self,
         past: &MonitorPast,
@@ -49,6 +50,7 @@ impl Tally {
     ) {
         let (corrected, measured) = (past.corrected(), past.measured());
         self.monitors += 1;
+
         for time in times {
             let spent = corrected.spent(time.clone());
             let checked = spent.known() + spent.unknown + spent.maintenance + spent.excluded;
@@ -56,6 +58,7 @@ impl Tally {
             self.measured += measured.spent(time.clone());
             self.unchecked_ms += time.end - time.start - checked;
         }
+
         let counted = outages(past, incidents, times)
             .into_iter()
             .filter(|it| it.counted_ms > TimeDelta::ZERO);

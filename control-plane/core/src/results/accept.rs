@@ -1,4 +1,4 @@
-//! Compares the rows of a batch with what their agent was asked to check.
+//! Validates a batch's rows against the checks that were requested from the agent.
 
 use super::columns::{self, LONGEST_CHECK_US, unless};
 use super::{
@@ -8,23 +8,24 @@ use super::{
 use crate::correlation::{CheckReport, ConfirmationMark, SlotReport};
 use crate::ids::{BootId, ConfirmationId, MonitorId};
 use crate::time::{Micros, Timestamp, TimestampMicros};
-use hyperverge_protocol::failure::{FailureDetails};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, ResultRow};
 use std::collections::BTreeMap;
 
-/// Everything that one agent was asked to check in one region.
+/// Validates result rows against one agent's assignments and confirmation requests in one region.
 #[derive(Debug)]
 pub struct RowValidator {
-    /// By monitor and revision.
+    /// The agent's assignments, keyed by monitor ID and revision.
     assigned: BTreeMap<(MonitorId, i64), Vec<AssignedSlots>>,
     confirmations: BTreeMap<ConfirmationId, ConfirmationOrder>,
-    /// If rows cannot be dated, their times count from this boot of the host.
+    /// The host's boot ID, if the rows' times are relative to that boot rather than absolute.
     undated_boot: Option<BootId>,
     now: Timestamp,
 }
 
 impl RowValidator {
-    /// Takes the current and ended assignments and confirmations of the monitors in a batch.
+    /// Creates a validator from the current and past assignments and confirmation requests for the
+    /// monitors in a batch.
     pub fn new(
         assigned: impl IntoIterator<Item = AssignedSlots>,
         confirmations: BTreeMap<ConfirmationId, ConfirmationOrder>,
@@ -38,11 +39,12 @@ impl RowValidator {
         Self { assigned: by_revision, confirmations, undated_boot, now }
     }
 
-    /// Checks a result.
+    /// Validates a check result and converts it for storage.
     pub fn row(&self, row: &ResultRow) -> Result<AcceptedRow, RejectedRow> {
         let monitor_id = monitor_id(&row.monitor_id)?;
         let confirmation = self.confirmation(monitor_id, row)?;
-        // The due time comes from the slot, so that a slot has one key whatever its agent reports.
+        // Derive the due time from the slot, so that each slot has a single key regardless of the
+        // time that the agent reports.
         let (revision, due_us) = match confirmation {
             Some(_) => (
                 self.assigned(monitor_id, row.revision)?.0,
@@ -51,13 +53,15 @@ impl RowValidator {
             None => self.owned(monitor_id, row.revision, row.slot, row.slot)?,
         };
         self.check_times(monitor_id, revision, row)?;
+
         let (outcome, seen) = columns::seen(row)?;
         let (reason, message) = (seen.reason.clone(), seen.message.clone());
         let stored = NewResult {
             monitor_id,
             revision,
             slot: row.slot,
-            // Undated slots are numbered from a boot, so two boots must not collide.
+            // Undated slots are numbered from boot, so store the boot ID to keep different boots
+            // from colliding.
             burst_id: confirmation
                 .map(|mark| mark.id)
                 .or(self.undated_boot.map(|boot| ConfirmationId::from_uuid(boot.as_uuid())))
@@ -70,6 +74,7 @@ impl RowValidator {
             },
             ..seen
         };
+
         let report = self.undated_boot.is_none().then(|| {
             SlotReport::Check(CheckReport {
                 slot: row.slot,
@@ -84,7 +89,8 @@ impl RowValidator {
         Ok(AcceptedRow { row: stored, outcome, report })
     }
 
-    /// The slot of the row's monitor that was under way at `at`, and when it was due.
+    /// Returns the slot of the row's monitor that was in progress at time `at`, and that slot's due
+    /// time.
     pub(super) fn slot_at(&self, row: &ResultRow, at: Timestamp) -> Option<(i64, Timestamp)> {
         let (_, assigned) = self.assigned(monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
         let slots = assigned.iter().map(|one| (one, one.slots.first_after(at) - 1));
@@ -92,7 +98,7 @@ impl RowValidator {
         begun.max_by_key(|(one, _)| one.first_slot).map(|(one, slot)| (slot, one.slots.due(slot)))
     }
 
-    /// Checks a range of missed slots.
+    /// Validates a range of missed slots and converts it for storage.
     pub fn missed(&self, missed: &MissedSlots) -> Result<AcceptedRange, RejectedRow> {
         let monitor_id = monitor_id(&missed.monitor_id)?;
         let (first_slot, last_slot) = (missed.first_slot, missed.last_slot);
@@ -100,6 +106,7 @@ impl RowValidator {
         let (revision, _) = self.owned(monitor_id, missed.revision, first_slot, last_slot)?;
         let has_reason = missed.reason() != MissedReason::Unspecified;
         unless(has_reason, "reason", "must say why slots were missed")?;
+
         let word = missed_word(missed.reason()).filter(|_| self.undated_boot.is_none());
         let report = word.map(|word| SlotReport::Missed { last_slot, reason: word.to_owned() });
         let reason = i64::from(missed.reason);
@@ -109,8 +116,11 @@ impl RowValidator {
         Ok(AcceptedRange { range, due_at, report })
     }
 
-    /// The confirmation and the index of a confirmation check. An agent may only report
-    /// confirmations that it was asked for, and only checks that started after the request.
+    /// Validates a confirmation check and returns its round and index, or `None` for a scheduled
+    /// check.
+    ///
+    /// The confirmation must have been requested from this agent, and the check must have started
+    /// after the request.
     fn confirmation(
         &self,
         monitor_id: MonitorId,
@@ -120,6 +130,7 @@ impl RowValidator {
             unless(row.burst_index == 0, "burst_index", "must be 0 without a burst_id")?;
             return Ok(None);
         }
+
         let id = ConfirmationId::from_slice(&row.burst_id).ok();
         let order = id.and_then(|id| self.confirmations.get(&id)).filter(|order| {
             let asked = (order.monitor_id, order.revision.unsigned_abs());
@@ -129,12 +140,14 @@ impl RowValidator {
             let rule = "must be of a burst that this agent was ordered for this monitor";
             return Err(RejectedRow { field: "burst_id", rule });
         };
+
         let indices = 1..=order.failures;
         unless(
             indices.contains(&row.burst_index),
             "burst_index",
             "must be 1 to the failures ordered",
         )?;
+
         let asked_us = order.asked_at.to_micros();
         unless(
             TimestampMicros::from_micros(row.started_us) >= asked_us,
@@ -144,7 +157,7 @@ impl RowValidator {
         Ok(Some(ConfirmationMark { id, index: row.burst_index }))
     }
 
-    /// The agent's assignments of a monitor at a revision.
+    /// Looks up the agent's assignments for one revision of a monitor.
     fn assigned(
         &self,
         monitor_id: MonitorId,
@@ -160,8 +173,10 @@ impl RowValidator {
         }
     }
 
-    /// Checks that one assignment of the agent has all of these slots, and that none of them lies
-    /// in the future. Returns its revision, and when the last slot is due, µs.
+    /// Verifies that a single assignment covers the whole slot range and that no slot is in the
+    /// future.
+    ///
+    /// Returns the revision and the last slot's due time in microseconds.
     fn owned(
         &self,
         monitor_id: MonitorId,
@@ -173,6 +188,7 @@ impl RowValidator {
         if self.undated_boot.is_some() {
             return Ok((revision, TimestampMicros::UNIX_EPOCH));
         }
+
         let has = |one: &&AssignedSlots| {
             first_slot >= one.first_slot
                 && (one.last_slot.is_none_or(|last| last_slot <= last)
@@ -181,13 +197,16 @@ impl RowValidator {
         let Some(one) = assigned.iter().find(has) else {
             return Err(RejectedRow { field: "slot", rule: "must be one this agent owned" });
         };
+
         let due = one.slots.due(last_slot);
         unless(due <= self.now.saturating_add(SKEW_MS), "slot", "must not be in the future")?;
         Ok((revision, due.to_micros()))
     }
 
-    /// Whether the agent still had the monitor at `due`, at a later revision than `ended`. An agent
-    /// that is out of reach does not learn of an edit, and goes on with the revision that it has.
+    /// Returns `true` if the agent was still assigned the monitor at `due`, under a later revision
+    /// than `ended`.
+    ///
+    /// An unreachable agent doesn't learn of an edit, so it keeps checking the old revision.
     fn is_continued(&self, ended: &AssignedSlots, due: Timestamp) -> bool {
         let later = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
         let mut later = self.assigned.range(later).flat_map(|(_, assigned)| assigned);
@@ -209,6 +228,7 @@ impl RowValidator {
         if self.undated_boot.is_some() {
             return Ok(());
         }
+
         let assigned = self.assigned.get(&(monitor_id, revision)).map_or(&[][..], Vec::as_slice);
         let tolerance = SKEW_MS.to_micros();
         if row.burst_id.is_empty() {
@@ -229,6 +249,7 @@ impl RowValidator {
             unless(assigned.iter().any(newest), "slot", "must be the newest that was due")?;
             unless(row.due_us == row.started_us, "due_us", "must be started_us in a burst")?;
         }
+
         unless(
             TimestampMicros::from_micros(row.started_us)
                 >= TimestampMicros::from_micros(row.due_us).saturating_sub(tolerance),

@@ -1,26 +1,28 @@
-//! Dates the results that an agent made after its host restarted, before it reached the control plane.
+//! Assigns absolute times to results that an agent produced after a reboot, before it reached the
+//! control plane.
 
 use super::RowValidator;
 use crate::ids::BootId;
 use crate::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_protocol::wire::{Hello, ResultRow};
 
-/// The present boot of an agent's host.
+/// The current boot of an agent's host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Boot {
     pub id: BootId,
-    /// When its boot clock was 0, in control-plane time, ms.
+    /// When the host booted, according to the control plane's clock.
     pub at: Timestamp,
 }
 
 impl Boot {
-    /// The boot of an agent whose `hello` has arrived at `now`.
+    /// Derives the boot ID and time from a `hello` message received at `now`.
     pub fn of(hello: &Hello, now: Timestamp) -> Option<Self> {
         let id = BootId::from_slice(&hello.boot_id).ok()?;
         Some(Self { id, at: now.checked_sub(TimeDelta::from_millis(hello.boot_time_ms))? })
     }
 
-    /// The row in control-plane time. It gets the slot that was under way when it was due.
+    /// Converts a row's boot-relative times to control plane time, and assigns it the slot that was
+    /// in progress at its due time.
     pub fn date(self, row: &ResultRow, validator: &RowValidator) -> ResultRow {
         let dated = |us: i64| self.at.to_micros().saturating_add(Micros::from_micros(us));
         let (started_us, ended_us) = (dated(row.started_us), dated(row.ended_us));

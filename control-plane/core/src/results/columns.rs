@@ -1,4 +1,4 @@
-//! Turns the fields of a row into columns, and checks their limits.
+//! Converts a result row's fields to database columns, enforcing their limits.
 
 use super::{NewResult, RejectedRow};
 use crate::time::{Micros, TimestampMicros};
@@ -7,7 +7,7 @@ use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, ResultRow};
 use prost::Message;
 
-/// No check takes longer, µs.
+/// Maximum duration of a check, in microseconds.
 pub(super) const LONGEST_CHECK_US: Micros = Micros::from_secs(86_400);
 
 pub(super) fn unless(
@@ -18,7 +18,7 @@ pub(super) fn unless(
     if holds { Ok(()) } else { Err(RejectedRow { field, rule }) }
 }
 
-/// The columns of a row, without its slot.
+/// Converts a row's observations to columns, leaving the slot fields unset.
 pub fn seen(row: &ResultRow) -> Result<(Outcome, NewResult), RejectedRow> {
     let (outcome, reason) = judged(row)?;
     let seen = NewResult {
@@ -40,7 +40,7 @@ pub fn seen(row: &ResultRow) -> Result<(Outcome, NewResult), RejectedRow> {
     Ok((outcome, seen))
 }
 
-/// The outcome, and the reason of every outcome but `ok`.
+/// Parses the outcome and its reason. Every outcome except `Ok` requires a reason.
 fn judged(row: &ResultRow) -> Result<(Outcome, Option<String>), RejectedRow> {
     let outcome = match row.outcome() {
         wire::Outcome::Unspecified => {
@@ -52,8 +52,10 @@ fn judged(row: &ResultRow) -> Result<(Outcome, Option<String>), RejectedRow> {
         wire::Outcome::Policy => Outcome::Policy,
         wire::Outcome::Unsupported => Outcome::Unsupported,
     };
+
     let word = row.reason.as_str();
-    // A newer agent may send reasons that this version does not know.
+    // Validate only the format, because a newer agent may send reasons that this version doesn't
+    // know.
     let is_word = (1..=64).contains(&word.len())
         && word.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
     let fits = if outcome == Outcome::Ok { word.is_empty() } else { is_word };
@@ -61,7 +63,8 @@ fn judged(row: &ResultRow) -> Result<(Outcome, Option<String>), RejectedRow> {
     Ok((outcome, (!word.is_empty()).then(|| word.to_owned())))
 }
 
-/// SQLite stores NUL in text and PostgreSQL does not, so it is rejected here.
+/// Validates a text field. NUL is rejected, because SQLite can store it in text but PostgreSQL
+/// can't.
 fn text(text: &str, limit: usize, field: &'static str) -> Result<Option<String>, RejectedRow> {
     unless(text.len() <= limit, field, "must not be longer than its limit")?;
     unless(!text.contains('\0'), field, "must not contain NUL")?;
@@ -73,7 +76,7 @@ fn sample(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
     Ok((!row.sample.is_empty()).then(|| row.sample.to_vec()))
 }
 
-/// Stored as they were sent. Only their readers decode them.
+/// Encodes the details for storage as they were sent. They are only decoded when read.
 fn details(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
     let Some(details) = &row.details else { return Ok(None) };
     let fits = details.encoded_len() <= DETAILS_BYTES;

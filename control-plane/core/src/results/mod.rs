@@ -1,8 +1,8 @@
-//! Step 4: decides which rows of a batch are accepted, and what is stored of them.
+//! Validates the rows in a result batch and converts them for storage (step 4 of the pipeline).
 //!
-//! An agent may only report what it was asked to check: the slots of its assignments, and
-//! confirmation checks. [`RowValidator`] compares each row with both. A rejected row is counted,
-//! and the others are stored.
+//! An agent may only report checks that were requested from it: the slots of its assignments, and
+//! confirmation checks. [`RowValidator`] enforces this for each row. Rejected rows are counted, and
+//! the remaining rows are stored.
 
 mod accept;
 mod boot;
@@ -19,31 +19,31 @@ pub use accept::RowValidator;
 pub use boot::Boot;
 pub use columns::seen;
 
-/// How far the clock of an agent may be off, ms.
+/// Maximum tolerated error in an agent's clock.
 pub const SKEW_MS: TimeDelta = TimeDelta::from_secs(5);
 
-/// Slots of one monitor that an agent was asked to check.
+/// The range of a monitor's slots that was assigned to an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AssignedSlots {
     pub monitor_id: MonitorId,
     pub revision: i64,
     pub slots: Slots,
     pub first_slot: i64,
-    /// `None` while the assignment lasts.
+    /// The final assigned slot, or `None` while the assignment is active.
     pub last_slot: Option<i64>,
 }
 
-/// A confirmation that an agent was asked for.
+/// A request for an agent to run confirmation checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConfirmationOrder {
     pub monitor_id: MonitorId,
     pub revision: i64,
-    /// The agent stops after this many checks without a success.
+    /// Number of failed checks after which the agent stops.
     pub failures: u32,
     pub asked_at: Timestamp,
 }
 
-/// The rule that a row broke.
+/// A validation error for a result row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{field} {rule}")]
 pub struct RejectedRow {
@@ -51,12 +51,12 @@ pub struct RejectedRow {
     pub rule: &'static str,
 }
 
-/// A row to store, and what it reports to the correlation.
+/// A validated result row, with its report for correlation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcceptedRow {
     pub row: NewResult,
     pub outcome: Outcome,
-    /// `None` for rows that cannot be dated.
+    /// The report to evaluate, or `None` if the row's absolute time is unknown.
     pub report: Option<SlotReport>,
 }
 
@@ -64,25 +64,25 @@ pub struct AcceptedRow {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcceptedRange {
     pub range: NewMissed,
-    /// When the first slot was due. `None` for slots that cannot be dated.
+    /// When the first slot was due, or `None` if its absolute time is unknown.
     pub due_at: Option<Timestamp>,
-    /// `None` if the slots were checked and only their rows are lost.
+    /// The report to evaluate, or `None` if the slots were checked but their results were lost.
     pub report: Option<SlotReport>,
 }
 
-/// The columns of a result.
+/// A check result, ready to be inserted into the database.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NewResult {
     pub monitor_id: MonitorId,
     pub revision: i64,
     pub slot: i64,
-    /// Nil for a scheduled check.
+    /// ID of the confirmation round, or nil for a scheduled check.
     pub burst_id: ConfirmationId,
     pub burst_index: i64,
     pub due_us: TimestampMicros,
     pub started_us: TimestampMicros,
     pub ended_us: TimestampMicros,
-    /// Wire `Outcome`.
+    /// Numeric value of the protobuf `Outcome` enum.
     pub outcome: i64,
     pub reason: Option<String>,
     pub message: Option<String>,
@@ -97,30 +97,30 @@ pub struct NewResult {
     pub sample: Option<Vec<u8>>,
     pub redirects: i64,
     pub body_bytes: i64,
-    /// Wire `Details`, encoded.
+    /// The encoded protobuf `Details` message.
     pub details: Option<Vec<u8>>,
 }
 
 impl NewResult {
-    /// In the order of `Phases`.
+    /// Returns the phase durations in microseconds, in the field order of `Phases`.
     pub fn phases_us(&self) -> [Option<Micros>; 5] {
         [self.resolve_us, self.connect_us, self.tls_us, self.processing_us, self.transfer_us]
     }
 }
 
-/// The columns of a range of slots that were due but not checked.
+/// A range of slots that were due but not checked, ready to be inserted into the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewMissed {
     pub monitor_id: MonitorId,
     pub revision: i64,
     pub first_slot: i64,
     pub last_slot: i64,
-    /// Wire `MissedReason`.
+    /// Numeric value of the protobuf `MissedReason` enum.
     pub reason: i64,
 }
 
-/// The reason that a region shows for missed slots. `None` if they were checked and only their rows
-/// are lost.
+/// Returns the reason code shown for a region that missed slots, or `None` if the slots were
+/// checked but their results were lost.
 pub fn missed_word(reason: MissedReason) -> Option<&'static str> {
     match reason {
         MissedReason::Overload => Some("missed_overload"),

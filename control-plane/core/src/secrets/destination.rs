@@ -1,4 +1,4 @@
-//! Compares who receives a monitor's secrets, and how they are protected on the way.
+//! Detects changes to where a monitor's secrets are sent and how they are protected in transit.
 
 use super::redact;
 use hyperverge_protocol::egress::{parse_endpoint, parse_url};
@@ -6,15 +6,16 @@ use hyperverge_protocol::monitor::{Auth, Kind, MonitorSpec, TlsOptions};
 use hyperverge_protocol::placeholders::filled;
 use hyperverge_protocol::probes::flow::FlowStep;
 
-/// The first field in which `new` sends its secrets elsewhere than `stored`, or protects them
-/// in another way.
+/// Returns the first field in `new` that changes the destination or transport security of the
+/// secrets in `stored`.
 pub(super) fn changed(new: &MonitorSpec, stored: &MonitorSpec) -> Option<&'static str> {
     let proxy = |spec: &MonitorSpec| redact(spec).http.proxy;
-    // The client's own key does not decide who receives the secrets.
+    // Ignore the client key, which doesn't affect who receives the secrets.
     let tls = |spec: &MonitorSpec| TlsOptions { key: None, ..spec.tls.clone() };
     let server = |spec: &MonitorSpec| {
         (spec.dns.transport, spec.dns.server.as_deref().map(|text| origin(Kind::Http, text)))
     };
+
     [
         ("kind", new.kind != stored.kind),
         ("target", origin(new.kind, &new.target) != origin(stored.kind, &stored.target)),
@@ -33,14 +34,15 @@ pub(super) fn changed(new: &MonitorSpec, stored: &MonitorSpec) -> Option<&'stati
     .find_map(|(field, is_changed)| is_changed.then_some(field))
 }
 
-/// The whole URL counts, because one host may serve the tenants of many owners.
+/// Returns `true` if the OAuth token URL changed. The full URL is compared, because one host may
+/// serve many tenants.
 fn has_new_token_url(new: &Option<Auth>, stored: &Option<Auth>) -> bool {
     matches!((new, stored), (Some(Auth::Oauth2(new)), Some(Auth::Oauth2(stored)))
         if new.token_url != stored.token_url)
 }
 
-/// Whether a step moves to another host, or a host is added. That could get what earlier steps
-/// have taken with a secret.
+/// Returns `true` if a flow step moved to another host or a new host was added. That host could
+/// receive values that earlier steps obtained with a secret.
 fn has_new_receiver(new: &MonitorSpec, stored: &MonitorSpec) -> bool {
     let host = |step: &FlowStep| {
         origin(Kind::Http, &filled(&step.address(&stored.target), |_| "x".to_owned()))
@@ -58,10 +60,11 @@ fn has_new_receiver(new: &MonitorSpec, stored: &MonitorSpec) -> bool {
     })
 }
 
-/// Scheme, host and port. A text without them stands for itself.
+/// Returns the scheme, host and port of `text`. If parsing fails, the whole string is treated as
+/// the host.
 fn origin(kind: Kind, text: &str) -> (String, String, Option<u16>) {
     if kind == Kind::Dns {
-        // The name in a DNS query receives no secret.
+        // A DNS monitor's target is only the name being queried, so it never receives a secret.
         return Default::default();
     }
     let url = parse_url(text).map(|url| (url.port_or_known_default(), url));

@@ -1,11 +1,11 @@
-//! Finds secrets in the steps of a dialogue: what it sends after a login was asked for.
+//! Redacts TCP dialogues, treating everything sent after a login starts as secret.
 
 use super::placeholders::only_names_secrets;
 use super::span::{Place, Span, redacted};
 use super::{MARKER, json, text};
 use hyperverge_protocol::monitor::Step;
 
-/// Commands that begin a login, and fields that hold one.
+/// Commands that start a login, and names of fields that contain credentials.
 const COMMANDS: [&str; 19] = [
     "auth",
     "authenticate",
@@ -27,25 +27,28 @@ const COMMANDS: [&str; 19] = [
     "xauth",
     "x-auth-token",
 ];
-/// Parts of questions for a login. Without the first letter, they also match `[Ll]ogin`.
+/// Substrings of login prompts. The first letter is omitted so that patterns such as `[Ll]ogin`
+/// also match.
 const QUESTIONS: [&str; 8] =
     ["ogin", "ogon", "assw", "asscode", "user", "uthentic", "ennwort", "pin:"];
-/// A text of at least so many letters within binary data may be a password.
+/// Minimum length at which printable text within binary data is treated as a possible password.
 const BINARY_TEXT: usize = 4;
 
-/// The steps without secrets.
+/// Returns a copy of `steps` with secrets redacted.
 pub(super) fn redact(steps: &[Step]) -> Vec<Step> {
     let mut is_login = false;
     steps.iter().map(|step| hide(step, &mut is_login)).collect()
 }
 
-/// Puts the secrets of `stored` back into `steps`, if both send the same in the same order.
-/// Otherwise a secret could be sent as something else, for example as the text of a mail.
+/// Restores the secrets from `stored`, but only if `steps` sends the same data in the same order.
+///
+/// This prevents an edit from sending a secret in another context, such as the body of an email.
 pub(super) fn restore(steps: &mut [Step], stored: &[Step]) {
     let shown = redact(stored);
     if !sent_by(steps).eq(sent_by(&shown)) {
         return;
     }
+
     let mut whole = sent_by(stored).cloned();
     for step in steps.iter_mut().filter(|step| is_sent(step)) {
         if let Some(known) = whole.next() {
@@ -87,10 +90,11 @@ fn asks(text: &str) -> bool {
     QUESTIONS.iter().any(|word| text.contains(word))
 }
 
-/// The secrets of a text that is sent.
+/// Returns the spans of the secrets in outgoing text.
 fn secrets(text: &str, is_login: &mut bool) -> Vec<Span> {
     let begin = if *is_login { Some(0) } else { login(text) };
     *is_login |= begin.is_some();
+
     let end = text.trim_end().len();
     let mut found = json::spans(text).unwrap_or_else(|| text::spans(text, 0, false));
     if let Some(begin) = begin.filter(|begin| *begin < end) {
@@ -100,7 +104,7 @@ fn secrets(text: &str, is_login: &mut bool) -> Vec<Span> {
     found
 }
 
-/// Where the text after the first login command begins.
+/// Returns the offset of the text that follows the first login keyword.
 fn login(text: &str) -> Option<usize> {
     let mut at = 0;
     for word in text.split_inclusive(|c: char| c.is_whitespace() || ":=\"".contains(c)) {
@@ -114,7 +118,8 @@ fn login(text: &str) -> Option<usize> {
     None
 }
 
-/// Text within binary data may be a password, because LDAP, PostgreSQL and MQTT log in this way.
+/// Returns `true` if hex-encoded data may contain a secret. Text embedded in binary data counts,
+/// because LDAP, PostgreSQL and MQTT send passwords that way.
 fn is_secret(digits: &str, is_login: &mut bool) -> bool {
     let text = decoded(digits);
     let is_binary =
@@ -187,6 +192,7 @@ mod tests {
         given.push(Step::Expect("welcome".into()));
         restore(&mut given, &stored);
         assert_eq!(given[..3], stored[..]);
+
         for more in [Step::Send("QUIT\r\n".into()), Step::Starttls] {
             let mut given = redact(&stored);
             given.insert(0, more);

@@ -1,11 +1,13 @@
-//! Finds the secrets of monitors and channels, hides them, and restores them when somebody changes
-//! the monitor or channel.
+//! Redacts the secrets in monitors and channels, and restores them when an edited version is
+//! submitted.
 //!
-//! Secrets are `http.auth`, `login.password`, `tls.key`, the password of `http.proxy`, the values
-//! of headers, body fields and parameters whose names say so ([`names`]), and what a `tcp` dialogue
-//! sends after a login was asked for. People see [`MARKER`] in their place, and send it back to
-//! keep them. A stored secret is only sent where it was sent before ([`destination`]).
-//! A reference to a [`named`] secret stays readable.
+//! Secrets are `http.auth`, `login.password`, `tls.key`, the password in `http.proxy`, the values
+//! of headers, body fields and parameters with sensitive [`names`], and anything that a `tcp`
+//! dialogue sends after a login prompt.
+//!
+//! Users see [`MARKER`] in place of each secret, and submit the marker to leave the secret
+//! unchanged. A stored secret is only restored if its [`destination`] is the same. References to
+//! [`named`] secrets are not redacted.
 
 mod destination;
 mod dialogue;
@@ -28,7 +30,7 @@ use span::{Place, Span, redacted, replaced};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The specification with the marker in place of each secret.
+/// Returns a copy of `spec` with each secret replaced by the redaction marker.
 pub fn redact(spec: &MonitorSpec) -> MonitorSpec {
     let mut shown = spec.clone();
     places::visit(&mut shown, |_, form, text| *text = form.redact(text));
@@ -36,20 +38,22 @@ pub fn redact(spec: &MonitorSpec) -> MonitorSpec {
     shown
 }
 
-/// Puts the marker in place of each secret of a flow.
+/// Replaces each secret in a flow's steps with the redaction marker.
 pub fn redact_steps(steps: &mut [FlowStep]) {
     places::visit_steps(steps, |_, form, text| *text = form.redact(text));
 }
 
-/// A target without its secrets, for messages.
+/// Redacts the secrets in a target URL, so that it can be shown in messages.
 pub fn redact_target(target: &str) -> String {
     redacted(target, &Form::Url.spans(target))
 }
 
-/// Puts the secrets of the `stored` specification in place of the markers in `new`.
+/// Replaces the redaction markers in `new` with the secrets from `stored`.
 ///
 /// # Errors
-/// The fields with markers for which nothing is stored, or whose secrets would go elsewhere.
+///
+/// Returns an error for each redacted field that has no stored secret, or whose secret would be
+/// sent to a different destination.
 pub fn restore(
     new: MonitorSpec,
     stored: Option<&MonitorSpec>,
@@ -58,6 +62,7 @@ pub fn restore(
     if marked.is_empty() {
         return Ok(new);
     }
+
     let refused = |fields: Vec<String>, rule: &str| {
         Err(fields.into_iter().map(|field| FieldProblem::new(field, rule)).collect())
     };
@@ -67,6 +72,7 @@ pub fn restore(
             "must be the secret itself: `__redacted__` only keeps what this monitor has",
         );
     };
+
     let whole = filled(new.clone(), stored);
     let unknown = self::marked(&whole);
     if !unknown.is_empty() {
@@ -75,13 +81,15 @@ pub fn restore(
             "must be the value itself: the text around the marker changed, or nothing is stored there",
         );
     }
+
     if let Some(field) = destination::changed(&whole, stored) {
         let rule = format!(
             "must be given again, because {field} changes who receives it or how it is protected"
         );
         return refused(marked, &rule);
     }
-    // A change of the texts around a secret must not reveal it.
+
+    // Reject edits to the surrounding text that would stop a secret from being redacted.
     if redact(&whole) != redact(&new) {
         return refused(marked, "must be the value itself: the text around the marker changed");
     }
@@ -93,6 +101,7 @@ fn filled(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
     places::visit(&mut stored.clone(), |field, form, text| {
         secrets.insert(field.to_ascii_lowercase(), (form, std::mem::take(text)));
     });
+
     places::visit(&mut new, |field, form, text| {
         let known = secrets.get(&field.to_ascii_lowercase()).filter(|(other, _)| *other == form);
         if let Some((_, known)) = known {
@@ -103,14 +112,18 @@ fn filled(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
     new
 }
 
-/// Puts the secrets of `known` in place of the markers in `text`. In a structured text, each
-/// returns to its own place. Any other text must not have changed.
+/// Replaces the redaction markers in `text` with the secrets from `stored_text`.
+///
+/// In structured text, each secret is matched by its location. Unstructured text must be otherwise
+/// unchanged.
 pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
     if !text.contains(MARKER) || text.len() > REQUEST_BODY_BYTES {
         return text.to_owned();
     }
+
     let stored = form.spans(known);
-    // Version 0.2.0 showed a header with a placeholder as text, and its exports still apply.
+    // Accept exports from version 0.2.0, which redacted headers containing placeholders as free
+    // text.
     let is_older_form =
         || known.contains("{{") && text == redacted(known, &Form::Text.spans(known));
     if text == redacted(known, &stored) || is_older_form() {
@@ -119,6 +132,7 @@ pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
     if !form.is_structured(text) || !form.is_structured(known) {
         return text.to_owned();
     }
+
     let given = form.spans(text);
     let (now, before) = (by_place(&given), by_place(&stored));
     replaced(text, &given, |span| {
@@ -131,7 +145,8 @@ pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
     })
 }
 
-/// The secrets by place. `None` if several have the same place.
+/// Maps each location to its secret's byte range, or to `None` if several secrets share that
+/// location.
 fn by_place(spans: &[Span]) -> BTreeMap<Place, Option<Range<usize>>> {
     let mut found = BTreeMap::new();
     for span in spans {
@@ -141,12 +156,12 @@ fn by_place(spans: &[Span]) -> BTreeMap<Place, Option<Range<usize>>> {
     found
 }
 
-/// The fields whose text contains the marker.
+/// Returns the paths of the fields that contain the redaction marker.
 fn marked(spec: &MonitorSpec) -> Vec<String> {
     fields(&serde_json::to_value(spec).unwrap_or_default(), &|text| text.contains(MARKER))
 }
 
-/// The fields of `json` with a text that passes `test`.
+/// Returns the paths of the strings in `json` that match `predicate`.
 fn fields(json: &Value, test: &dyn Fn(&str) -> bool) -> Vec<String> {
     let mut found = Vec::new();
     look(json, String::new(), test, &mut found);

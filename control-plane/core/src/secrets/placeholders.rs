@@ -1,12 +1,12 @@
-//! Decides whether a header of a flow only passes on values of earlier steps.
+//! Detects flow headers that only forward values from earlier steps.
 //!
-//! `Bearer {{token}}` has no secret, and stays readable. Any other text beside a placeholder may be
-//! a key, so the whole value is a secret.
+//! `Bearer {{token}}` contains no secret, so it isn't redacted. Any other literal text next to a
+//! placeholder could be a key, so the whole value is then treated as secret.
 
 use super::{named, names};
 use hyperverge_protocol::placeholders::pieces;
 
-/// Words that say how to read the credentials after them.
+/// Authentication schemes that may precede the credentials in a header.
 const SCHEMES: [&str; 14] = [
     "api-key",
     "apikey",
@@ -25,15 +25,17 @@ const SCHEMES: [&str; 14] = [
 ];
 /// Characters that separate the parts of a header.
 const SEPARATORS: [char; 6] = [' ', '"', ':', ';', ',', '.'];
-/// Separators that a header has in a row at most. A longer row may be a password.
+/// Maximum number of consecutive separators. A longer run could be a password.
 const SEPARATORS_IN_A_ROW: usize = 3;
 
-/// Whether `value` consists of placeholders, their names, a scheme and separators.
+/// Returns `true` if `value` contains only placeholders, parameter names, an authentication scheme
+/// and separators.
 pub(super) fn only_passes_on(header: &str, value: &str) -> bool {
     let is_scheme = |word: &str| SCHEMES.iter().any(|scheme| word.eq_ignore_ascii_case(scheme));
     let value = value.trim();
     let rest = value.split_once(' ').filter(|(word, _)| is_scheme(word));
     let rest = rest.map_or(value, |(_, rest)| rest);
+
     let is_name = |name: &str| {
         name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
             && (header.eq_ignore_ascii_case("cookie") || names::is_secret(name))
@@ -45,7 +47,7 @@ pub(super) fn only_passes_on(header: &str, value: &str) -> bool {
     pieces(rest).any(|(_, placeholder)| placeholder.is_some()) && pieces(rest).all(is_open)
 }
 
-/// Whether `text` refers to named secrets, and has no secret of its own.
+/// Returns `true` if `text` references named secrets and contains no literal secret.
 pub(super) fn only_names_secrets(text: &str) -> bool {
     named::names(text).next().is_some() && only_passes_on("cookie", text.trim_matches(['\'', '\\']))
 }

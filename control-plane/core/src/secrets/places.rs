@@ -1,6 +1,6 @@
-//! The texts of a specification that may have secrets, besides the steps of a dialogue.
+//! Visits the fields of a monitor that may contain secrets, except for TCP dialogue steps.
 //!
-//! If a new section has secrets, add its texts to [`visit`].
+//! When adding a section that contains secrets, add its fields to [`visit_sensitive_fields`].
 
 use super::placeholders::{only_names_secrets, only_passes_on};
 use super::span::{Place, Span, redacted};
@@ -10,30 +10,31 @@ use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::redaction::fields;
 use serde_json::{Map, Value};
 
-/// A part of a path can be a key if it has at least this many bytes.
+/// Minimum length of a URL path segment that is treated as a possible key.
 pub(super) const PATH_KEY_BYTES: usize = 16;
 
-/// The format of a text, which decides what is secret in it.
+/// The format of a field, which determines the parts that are secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// All of it.
+    /// The entire value is secret.
     Secret,
-    /// The values of parameters with the name of a secret.
+    /// A URL in which the values of parameters with sensitive names are secret.
     Url,
-    /// The same, and parts of the path that look like keys, as in the URL of a webhook.
+    /// Like `Url`, but path segments that look like keys are also secret.
     Hook,
-    /// Everything after the host of a URL.
+    /// A URL in which everything after the host is secret.
     AfterHost,
-    /// The password.
+    /// A proxy URL in which the password is secret.
     Proxy,
-    /// The values with the name of a secret, in any language.
+    /// Text in any syntax, in which values with sensitive names are secret.
     Text,
 }
 
-/// Calls `see` with every such text and its field.
+/// Calls `visitor` with the path, format and value of each field that may contain a secret.
 pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &mut String)) {
     see("target".into(), Form::Url, &mut spec.target);
     visit_auth(spec.http.auth.as_mut(), "http.auth", &mut see);
+
     for (field, headers) in [
         ("http.headers", &mut spec.http.headers),
         ("websocket.headers", &mut spec.websocket.headers),
@@ -44,10 +45,12 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
             see(format!("{field}.{name}"), form, value);
         }
     }
+
     visit_steps(&mut spec.flow.steps, &mut see);
     if let Some(graphql) = &mut spec.http.graphql {
         visit_json(&mut graphql.variables, "http.graphql.variables", false, &mut see);
     }
+
     for (field, form, text) in [
         ("http.body", Form::Text, &mut spec.http.body),
         ("http.proxy", Form::Proxy, &mut spec.http.proxy),
@@ -63,7 +66,8 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
     }
 }
 
-/// Visits each text of an object. All of it is secret if a name above it says so.
+/// Visits each string in a JSON object. A string is entirely secret if any enclosing key has a
+/// sensitive name.
 fn visit_json(
     fields: &mut Map<String, Value>,
     at: &str,
@@ -118,10 +122,11 @@ fn visit_auth(auth: Option<&mut Auth>, at: &str, see: &mut impl FnMut(String, Fo
     }
 }
 
-/// Like [`visit`], for the steps of a flow.
+/// Like [`visit_sensitive_fields`], but for the steps of a flow.
 pub(super) fn visit_steps(steps: &mut [FlowStep], mut see: impl FnMut(String, Form, &mut String)) {
     for step in steps {
-        // Steps are identified by name, because others may be added or removed before them.
+        // Identify steps by name, because their indices change when other steps are added or
+        // removed.
         let at = format!("flow.steps[{}]", step.name);
         see(format!("{at}.path"), Form::Url, &mut step.path);
         if let Some(url) = &mut step.url {
@@ -140,23 +145,23 @@ pub(super) fn visit_steps(steps: &mut [FlowStep], mut see: impl FnMut(String, Fo
     }
 }
 
-/// Whether a header has neither a secret nor a reference to one.
+/// Returns `true` if a header contains neither a literal secret nor a secret reference.
 fn is_open(header: &str, value: &str) -> bool {
     only_passes_on(header, value) && named::names(value).next().is_none()
 }
 
 impl Form {
-    /// `text` with the marker in place of each secret.
+    /// Replaces each secret in `text` with the redaction marker.
     pub(crate) fn redact(self, text: &str) -> String {
         redacted(text, &self.spans(text))
     }
 
-    /// The secrets of `text` as they are written, with their quotes.
+    /// Returns the secrets in `text` exactly as written, including any quotes.
     pub(crate) fn secrets(self, text: &str) -> impl Iterator<Item = &str> {
         self.spans(text).into_iter().map(|span| &text[span.range])
     }
 
-    /// The secrets of `text`, in order.
+    /// Returns the spans of the secrets in `text`, in order.
     pub(super) fn spans(self, text: &str) -> Vec<Span> {
         let mut spans = self.candidates(text);
         spans.retain(|span| !only_names_secrets(&text[span.range.clone()]));
@@ -175,8 +180,8 @@ impl Form {
         }
     }
 
-    /// Whether secrets can be restored when the rest of the text changes. In an unstructured text,
-    /// the rest may decide what they are used for.
+    /// Returns `true` if secrets can safely be restored after the surrounding text is edited. In
+    /// unstructured text, an edit could change how the secrets are used.
     pub(super) fn is_structured(self, text: &str) -> bool {
         self != Self::Text || pairs::is_form(text) || json::spans(text).is_some()
     }
@@ -187,7 +192,9 @@ fn url(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
     let mut found = Vec::new();
     let host = text.find("://").map_or(0, |at| at + 3).min(path);
     let mut at = text[host..path].find('/').map_or(path, |slash| host + slash);
-    // The path before a key decides whose key it is.
+
+    // Include the preceding path in a key's location, because that path determines who owns the
+    // key.
     let mut place = Place::ROOT.within("path");
     for part in text[at..path].split_inclusive(['/', ';']) {
         let name = part.trim_end_matches(['/', ';']);
@@ -203,6 +210,7 @@ fn url(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
         at += part.len();
     }
     found.retain(|span| !span.range.is_empty());
+
     if path < text.len() {
         found.extend(pairs::spans(&text[path + 1..], path + 1, Place::ROOT.within("query")));
     }
@@ -262,7 +270,7 @@ mod tests {
             let shown = redacted(text, &form.spans(text)).replace("__redacted__", "#");
             assert_eq!(shown, expected);
         }
-        // Ten thousand values within each other.
+        // Values nested tens of thousands of levels deep must be handled too.
         let deep = "a=".repeat(32_000);
         assert_eq!(Form::Text.spans(&deep), []);
     }

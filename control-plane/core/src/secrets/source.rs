@@ -1,14 +1,15 @@
-//! Where a secret manager keeps a value, and which organisation may read it.
+//! Locations of values in external secret managers, and the grants that let organisations read
+//! them.
 
 use crate::ids::OrganisationId;
 use serde_json::Value;
 use std::fmt;
 use std::str::FromStr;
 
-/// The longest source. An ARN has up to 2,048 bytes.
+/// Maximum length of a source string. An ARN alone can be 2,048 bytes.
 const SOURCE_BYTES: usize = 2_304;
 
-/// Stands for the id of the organisation in a [`Grant`].
+/// Placeholder for the organisation ID in a [`Grant`].
 const ORGANISATION: &str = "{organisation}";
 
 #[derive(
@@ -31,7 +32,7 @@ pub enum Manager {
 }
 
 impl Manager {
-    /// Its name in messages.
+    /// Returns the name used in user-facing messages.
     pub fn title(self) -> &'static str {
         match self {
             Self::File => "the control plane's files",
@@ -41,12 +42,12 @@ impl Manager {
     }
 }
 
-/// `manager:path#key`.
+/// The location of a secret, written as `manager:path#key`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SecretSource {
     pub manager: Manager,
     pub path: String,
-    /// A field of the JSON object at `path`.
+    /// The field to read from the JSON object at `path`.
     pub key: Option<String>,
 }
 
@@ -63,15 +64,17 @@ impl FromStr for SecretSource {
             Manager::Vault => path.trim_start_matches('/'),
             Manager::Aws => path,
         };
+
         let fits = text.len() <= SOURCE_BYTES && !text.trim().contains(char::is_control);
         if !fits || path.is_empty() || (manager == Manager::File && !path.starts_with('/')) {
             return Err(ParseSourceError::Malformed);
         }
-        // A path must not leave what a grant allows, also after a server has decoded it.
+        // Reject paths that could escape a grant, including after the server decodes them.
         if path.contains(['%', '?', '\\']) || path.split('/').any(|part| matches!(part, "." | ".."))
         {
             return Err(ParseSourceError::UnsafePath);
         }
+
         let key = key.filter(|key| !key.is_empty()).map(str::to_owned);
         Ok(Self { manager, path: path.to_owned(), key })
     }
@@ -85,8 +88,8 @@ impl fmt::Display for SecretSource {
 }
 
 impl SecretSource {
-    /// The value in what the manager keeps at the path. Vault always keeps an object, whose only
-    /// field needs no key.
+    /// Extracts the secret from the document stored at the path. Vault always stores a JSON object,
+    /// and the key may be omitted if that object has only one field.
     pub fn select(&self, text: String) -> Result<String, SelectKeyError> {
         if self.key.is_none() && self.manager != Manager::Vault {
             return Ok(text);
@@ -106,7 +109,8 @@ impl SecretSource {
     }
 }
 
-/// An entry of `[secrets] allow`: `[ORGANISATION=]manager:path`. It allows the path and those below.
+/// An entry in `[secrets] allow`, written as `[ORGANISATION=]manager:path`. Grants access to the
+/// path and everything under it.
 #[derive(Debug, Clone)]
 pub struct Grant {
     organisation: Option<OrganisationId>,
@@ -130,7 +134,7 @@ impl FromStr for Grant {
 }
 
 impl Grant {
-    /// The path that this grant gives to an organisation, if `source` is at or below it.
+    /// Returns the path granted to `organisation`, if `source` is at or under that path.
     pub fn covers(&self, organisation: OrganisationId, source: &SecretSource) -> Option<String> {
         let path = self.source.path.replace(ORGANISATION, &organisation.to_string());
         let rest = source.path.strip_prefix(&path)?;

@@ -1,4 +1,4 @@
-//! What is hidden, and who gets it back.
+//! Tests for redacting and restoring monitor secrets.
 
 use super::*;
 use proptest::prelude::*;
@@ -12,7 +12,7 @@ fn spec(parts: Value) -> MonitorSpec {
     serde_json::from_value(spec).expect("a specification")
 }
 
-/// With a secret in every place that may hold one.
+/// Returns a monitor with a secret in every field that can hold one.
 fn full() -> MonitorSpec {
     spec(json!({
         "target": "https://a.test/x?q=1&api_key=s3cret-1",
@@ -43,6 +43,7 @@ fn nothing_secret_is_shown_and_the_rest_is() {
 fn what_is_shown_comes_back_as_it_was() {
     let full = full();
     assert_eq!(restore(redact(&full), Some(&full)), Ok(full.clone()));
+
     let mut changed = redact(&full);
     changed.target = changed.target.replace("q=1", "q=2");
     changed.http.body = changed.http.body.map(|body| body.replace("me", "you"));
@@ -83,12 +84,13 @@ fn a_secret_does_not_move_to_another_name() {
         let refused = restore(spec(json!({"http": http})), Some(&stored));
         assert_eq!(refused.expect_err("refused").len(), 1, "{http}");
     }
+
     let lower = json!({"http": {"method": "POST", "headers": {"x-token": MARKER}}});
     let kept = restore(spec(lower), Some(&stored)).expect("the same header");
     assert_eq!(kept.http.headers["x-token"], "a");
 }
 
-/// Each of these decides who receives the secret, or how it is protected.
+/// Each rejected change affects who receives the secret or how it is protected in transit.
 #[test]
 fn a_secret_goes_nowhere_new() {
     let with = |more: Value| {
@@ -101,6 +103,7 @@ fn a_secret_goes_nowhere_new() {
         }
         spec(parts)
     };
+
     let stored = with(json!({}));
     for (change, field) in [
         (json!({"target": "http://a.test/x"}), "target"),
@@ -119,9 +122,10 @@ fn a_secret_goes_nowhere_new() {
         let problems = restore(redact(&with(change.clone())), Some(&stored)).expect_err("refused");
         assert_eq!(problems[0].field, "http.auth.bearer", "{change}");
         assert!(problems[0].rule.contains(&format!("because {field} changes")), "{problems:?}");
-        // Who knows the secret may send it anywhere.
+        // The change is allowed if the user supplies the secret again.
         assert!(restore(with(change), Some(&stored)).is_ok());
     }
+
     for harmless in [
         json!({"target": "https://A.test:443/other?y=1"}),
         json!({"interval": "30s"}),
@@ -132,7 +136,7 @@ fn a_secret_goes_nowhere_new() {
     }
 }
 
-/// An entry of a list keeps its own secret, wherever it moves.
+/// Each list entry keeps its own secret when the list is reordered.
 #[test]
 fn entries_of_a_list_do_not_swap_their_secrets() {
     let body = |body: &str| spec(json!({"http": {"method": "POST", "body": body}}));
@@ -144,6 +148,7 @@ fn entries_of_a_list_do_not_swap_their_secrets() {
         assert_eq!(kept.is_ok(), entries.starts_with('['), "{entries}");
         assert!(kept.is_err() || kept == Ok(body(&entries)));
     }
+
     let query =
         |query: &str| body(&json!({"variables": {"password": "a"}, "query": query}).to_string());
     let stored = query("mutation($password: String!) { login(password: $password) }");
@@ -151,7 +156,7 @@ fn entries_of_a_list_do_not_swap_their_secrets() {
     assert!(restore(given, Some(&stored)).is_err());
 }
 
-/// The text around a marker cannot turn a secret into something that is shown.
+/// Editing the text around a marker must not move the secret to a position that isn't redacted.
 #[test]
 fn a_secret_is_not_shown_in_another_text() {
     for (stored, given) in [
@@ -167,9 +172,11 @@ fn a_secret_is_not_shown_in_another_text() {
         let given = spec(json!({"http": {"method": "POST", "body": given}}));
         assert!(restore(given.clone(), Some(&stored)).is_err(), "{given:?}");
     }
+
     let stored = spec(json!({"target": "https://a.test/x?token=a"}));
     let url = format!("https://a.test/out?to=https://b.test/?token={MARKER}");
     assert!(restore(spec(json!({"target": url})), Some(&stored)).is_err());
+
     let login =
         json!([{"expect": "login:"}, {"send": "me\r\n"}, {"expect": "word:"}, {"send": "a\r\n"}]);
     let stored = spec(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
@@ -190,6 +197,7 @@ fn a_dialogue_keeps_its_secret_behind_tls() {
     assert!(restore(redact(&clear), Some(&stored)).is_err());
     let later = tcp(json!([login, "starttls"]), false);
     assert!(restore(redact(&later), Some(&stored)).is_err());
+
     let tls = tcp(json!([login]), true);
     assert!(restore(redact(&clear), Some(&tls)).is_err());
     let another = tcp(json!([{"expect": "2.."}, "starttls", login, {"expect": "ok"}]), false);
@@ -197,7 +205,7 @@ fn a_dialogue_keeps_its_secret_behind_tls() {
 }
 
 proptest! {
-    /// Whatever a body is, it comes back whole, and its secret is not shown.
+    /// For any surrounding text, the secret is redacted and the body is restored exactly.
     #[test]
     fn any_body_comes_back(
         before in "[a-z\u{fc}{}\\[\\]\"'<>=:&,;|$@%\\\\ \n/]{0,20}",

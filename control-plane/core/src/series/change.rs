@@ -1,12 +1,16 @@
-//! How much slower than usual a monitor was. A median over all regions would hide one slow region.
+//! Measures a monitor's slowdown relative to its baseline. Regions are compared separately, because
+//! a median across regions would hide a single slow region.
 
 use crate::time::Micros;
 
-/// Is added to both durations, so that 3 ms in place of 1 ms is no great change, µs.
+/// Microseconds added to both sides of the ratio, so that a change from 1 ms to 3 ms isn't a large
+/// slowdown.
 const NOISE_US: f64 = 5_000.0;
 
-/// For each step, the greatest ratio of a region's duration to its own lower quartile.
-/// Unlike the median, the quartile stays low through a slowdown of half the time.
+/// Returns, for each time step, the highest ratio of any region's response time to that region's
+/// lower quartile.
+///
+/// Unlike the median, the quartile stays low even if a slowdown lasts for half of the period.
 pub fn greatest_change(regions: &[Vec<Option<Micros>>]) -> Vec<Option<f64>> {
     let mut changes: Vec<Option<f64>> = vec![None; regions.first().map_or(0, Vec::len)];
     for durations in regions {

@@ -1,4 +1,4 @@
-//! The results of one region as points of a chart.
+//! Aggregates one region's results into chart points.
 
 use super::steps::Spread;
 use super::{DAY_US, Quarter, Step};
@@ -7,7 +7,7 @@ use hyperverge_protocol::wire::Outcome;
 
 const HALF_HOUR_US: Micros = Micros::from_micros(DAY_US.as_micros() / 48);
 
-/// A chart that checks and quarters of days are added to.
+/// Builds a chart from individual checks and six-hour summaries.
 #[derive(Debug, Clone)]
 pub struct Chart {
     from_us: TimestampMicros,
@@ -20,17 +20,18 @@ struct Tally {
     ok: u32,
     degraded: u32,
     failed: u32,
-    /// In µs, because checks and summaries have different steps.
+    /// Total durations, kept in microseconds because checks and summaries use different bucket
+    /// widths.
     totals: Spread<Option<Micros>>,
     phases: [Spread; 5],
 }
 
-/// The state of a point.
+/// The overall state of the checks in a chart point.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum PointState {
     /// At least half of the checks failed.
     Down,
-    /// Some failed, or were degraded.
+    /// Some checks failed or were degraded.
     Degraded,
     Up,
     /// There were no checks.
@@ -38,7 +39,7 @@ pub enum PointState {
     Unknown,
 }
 
-/// A point. Durations are those of successful checks, µs.
+/// One point on a chart. Durations are in microseconds and cover only successful checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ChartPoint {
     pub at_us: TimestampMicros,
@@ -48,12 +49,12 @@ pub struct ChartPoint {
     pub p50: Option<Micros>,
     pub p95: Option<Micros>,
     pub p99: Option<Micros>,
-    /// Medians, in the order of `Phases`.
+    /// Median duration of each phase, in the field order of `Phases`.
     pub phases: [Option<Micros>; 5],
 }
 
 impl Chart {
-    /// A chart of `points` steps that begins at `from_us`.
+    /// Creates a chart with `points` intervals of `step_us`, starting at `from_us`.
     pub fn new(from_us: TimestampMicros, step_us: Micros, points: usize) -> Self {
         Self {
             from_us,
@@ -67,7 +68,7 @@ impl Chart {
         self.points.get_mut(usize::try_from(place).ok()?)
     }
 
-    /// Adds a scheduled check. `outcome` is a wire `Outcome`.
+    /// Adds a scheduled check. `outcome` is the numeric value of the protobuf `Outcome` enum.
     pub fn add_check(
         &mut self,
         due_us: TimestampMicros,
@@ -83,19 +84,22 @@ impl Chart {
                 point.failed += 1;
                 return;
             }
-            // What the agent could not or may not do says nothing about the target.
+            // Ignore unsupported and forbidden checks, which provide no information about the
+            // target.
             _ => return,
         }
+
         point.totals.add(total.us(), 1);
         point.phases.iter_mut().zip(phases).for_each(|(spread, phase)| spread.add(phase, 1));
     }
 
-    /// Adds a quarter of a day.
+    /// Adds the summary of a six-hour period.
     pub fn add_quarter(&mut self, begins_us: TimestampMicros, quarter: &Quarter) {
         let Some(point) = self.at(begins_us) else { return };
         point.ok += quarter.ok;
         point.degraded += quarter.degraded;
         point.failed += quarter.failed;
+
         let us = if quarter.has_paired_steps { Step::pair_us } else { Step::us };
         quarter.totals.0.iter().for_each(|(step, count)| point.totals.add(us(*step), *count));
         let count = quarter.ok + quarter.degraded;
@@ -103,7 +107,7 @@ impl Chart {
         phases.for_each(|(spread, phase)| spread.add(phase, count));
     }
 
-    /// Adds only the durations of checks, by half hours.
+    /// Adds a summary's half-hourly median durations, without its outcome counts.
     pub fn add_half_hours(&mut self, begins_us: TimestampMicros, quarter: &Quarter) {
         let count = (quarter.ok + quarter.degraded).div_ceil(quarter.half_hours.len() as u32);
         for (place, median) in quarter.half_hours.iter().enumerate() {
@@ -113,14 +117,15 @@ impl Chart {
         }
     }
 
-    /// How many checks succeeded over the whole chart, and how many succeeded or failed.
+    /// Returns the number of successful checks in the chart, and the total of successful and failed
+    /// checks.
     pub fn successes(&self) -> (u64, u64) {
         let sum = |of: fn(&Tally) -> u32| self.points.iter().map(|p| u64::from(of(p))).sum::<u64>();
         let good = sum(|point| point.ok + point.degraded);
         (good, good + sum(|point| point.failed))
     }
 
-    /// The points, in order.
+    /// Finishes the chart and returns its points in chronological order.
     pub fn points(self) -> Vec<ChartPoint> {
         let (from_us, step_us) = (self.from_us, self.step_us);
         let point = |(place, mut tally): (usize, Tally)| ChartPoint {

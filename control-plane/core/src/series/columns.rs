@@ -1,12 +1,12 @@
-//! Stores one number of every check of a day as a column.
+//! Columnar compression for the numeric fields of a day's checks.
 
 use pco::ChunkConfig;
 use pco::standalone::{simple_compress, simple_decompress};
 
-/// A day has at most this many checks: one each second, and confirmation checks.
+/// Maximum number of checks in a day, allowing for one per second plus confirmation checks.
 const ROWS: usize = 200_000;
 
-/// A stored day cannot be read.
+/// Error returned when a packed day can't be decoded.
 #[derive(Debug, thiserror::Error)]
 #[error("a packed day cannot be read: {0}")]
 pub struct Unreadable(pub(super) String);
@@ -17,7 +17,10 @@ impl Unreadable {
     }
 }
 
-/// The numbers of a column. Each is `first` + `step` × its place, unless `narrow` or `wide` has them.
+/// A compressed column of integers.
+///
+/// The values are stored in `narrow` (32-bit) or `wide` (64-bit). If both are empty, value `i` is
+/// `first + step * i`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Column {
     #[prost(sint64, tag = "1")]
@@ -37,7 +40,8 @@ impl Column {
         if numbers.windows(2).all(|pair| pair[1].wrapping_sub(pair[0]) == step) {
             return Self { first, step, ..Self::default() };
         }
-        // The compressor refuses only configurations that do not exist.
+
+        // Compression only fails for an invalid configuration, so the errors below are ignored.
         let config = ChunkConfig::default();
         let narrow: Result<Vec<i32>, _> = numbers.iter().map(|one| i32::try_from(*one)).collect();
         match narrow {
@@ -56,6 +60,7 @@ impl Column {
         if rows > ROWS {
             return Err(Unreadable(format!("it says that it has {rows} checks")));
         }
+
         let numbers = if !self.wide.is_empty() {
             simple_decompress::<i64>(&self.wide).map_err(Unreadable::because)?
         } else if !self.narrow.is_empty() {
@@ -65,6 +70,7 @@ impl Column {
             let at = |place: usize| self.step.wrapping_mul(place as i64).wrapping_add(self.first);
             (0..rows).map(at).collect()
         };
+
         match numbers.len() == rows {
             true => Ok(numbers),
             false => Err(Unreadable(format!("a column has {} of {rows} numbers", numbers.len()))),
@@ -102,7 +108,7 @@ mod tests {
                 let place = place.index(column.narrow.len());
                 column.narrow[place] = byte;
             }
-            // It may still be readable; it must not end the process.
+            // Decoding may succeed or fail, but must not panic.
             drop(column.unpack(numbers.len()));
         }
     }

@@ -1,4 +1,4 @@
-//! All checks of a series that were due on one UTC day.
+//! Packed storage for all checks in a series that were due on one UTC day.
 
 use super::columns::{Column, Unreadable};
 use super::facts::{Fact, Facts};
@@ -10,39 +10,40 @@ use crate::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
 
-/// For how many checks after a failure the arrival stays exact, because they may end an incident.
+/// Number of checks after a failure that keep their exact arrival time, because they may resolve an
+/// incident.
 const EXACT_AFTER_FAILURE: usize = 16;
-/// The arrival of other checks is rounded to this, ms.
+/// Resolution of rounded arrival times, in milliseconds.
 const ARRIVAL_MS: i64 = 100;
-/// How far an agent is behind is rounded to this, ms.
+/// Resolution of an agent's rounded reporting lag, in milliseconds.
 const BEHIND_MS: i64 = 1_000;
-/// How far ahead of the control plane an agent can seem to be at most, ms.
+/// Maximum time by which an agent can appear to be ahead of the control plane, in milliseconds.
 const AHEAD_MS: i64 = 10_000;
 const COLUMNS: usize = 17;
 
-/// A day of a series.
+/// One UTC day of checks for a monitor in one region.
 #[derive(Debug, Clone, Default)]
 pub struct Day {
     facts: Facts,
     checks: Vec<PackedCheck>,
 }
 
-/// A check of a day.
+/// The compact form of a check within a [`DaySegment`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PackedCheck {
     pub due_us: TimestampMicros,
     pub revision: i64,
     pub burst_index: i64,
     pub slot: i64,
-    /// The time from when it was due to its start.
+    /// Time between the check's due time and its start.
     pub late_ms: TimeDelta,
     pub total: Step,
-    /// In the order of `Phases`.
+    /// Duration of each phase, in the field order of `Phases`.
     pub phases: [Step; 5],
     pub body_bytes: i64,
-    /// The time from when it was due until it was stored.
+    /// Time between the check's due time and its result being stored.
     arrived_ms: TimeDelta,
-    /// See [`behind`].
+    /// The agent's reporting lag, as encoded by [`encode_lag`].
     behind: i64,
     fact: u32,
 }
@@ -66,19 +67,22 @@ impl PackedCheck {
         self.due_us.floor_millis() + self.arrived_ms
     }
 
-    /// Its [`duration_us`](crate::latency::duration_us). It is rounded twice, so it is exact to 2 %.
+    /// Returns the check's [`duration_us`](crate::latency::duration_us). The value is rounded
+    /// twice, so it is accurate to within 2%.
     pub fn duration(&self) -> Step {
         if self.phases == [Step::NONE; 5] { self.total } else { self.expected() }
     }
 
-    /// The sum of the phases.
+    /// Returns the sum of the phase durations.
     fn expected(&self) -> Step {
         Step::of(Some(self.phases.iter().filter_map(|phase| phase.us()).sum()))
     }
 }
 
-/// How far its agent was behind when a check arrived. 0: it did not say. 1: what it said is
-/// deleted. Otherwise 2 + [`AHEAD_MS`] + the milliseconds.
+/// Encodes how far an agent's reporting lagged when a check arrived.
+///
+/// 0 means that the agent didn't report its progress, and 1 that the information was deleted. Any
+/// other value is 2 + [`MAX_CLOCK_LEAD_MS`] + the lag in milliseconds.
 fn behind(received_at: Timestamp, through: Through) -> i64 {
     match through {
         Through::Unsaid => 0,
@@ -88,7 +92,7 @@ fn behind(received_at: Timestamp, through: Through) -> i64 {
 }
 
 impl Day {
-    /// Adds checks. Of two with the same key, the one that was here first stays.
+    /// Adds checks to the segment. If a key is duplicated, the existing check is kept.
     pub fn add(&mut self, checks: impl IntoIterator<Item = StoredCheck>) {
         for check in checks {
             let StoredCheck { agent_id, received_at, through, row } = check;
@@ -106,13 +110,14 @@ impl Day {
                 fact: self.facts.place(Fact::of(agent_id, row)),
             });
         }
-        // Both keep the order of equal keys.
+
+        // The sort is stable, so deduplication keeps the check that was added first.
         self.checks.sort_by_key(PackedCheck::key);
         self.checks.dedup_by_key(|check| check.key());
         self.thin_out();
     }
 
-    /// Removes the answer of a check if the checks before and after it have the same result.
+    /// Drops the response data from each check that has the same result as both of its neighbours.
     fn thin_out(&mut self) {
         for place in 1..self.checks.len().saturating_sub(1) {
             let [before, at, after] =
@@ -126,7 +131,8 @@ impl Day {
         }
     }
 
-    /// Replaces each message and sample for which there is another. Returns whether there was one.
+    /// Replaces each message and body sample for which the callback returns a new value. Returns
+    /// `true` if anything was replaced.
     pub fn change_texts(
         &mut self,
         message: impl Fn(&str) -> Option<String>,
@@ -135,23 +141,24 @@ impl Day {
         self.facts.change_texts(message, sample)
     }
 
-    /// All checks, in the order in which they were due.
+    /// Returns all checks, sorted by due time.
     pub fn checks(&self) -> &[PackedCheck] {
         &self.checks
     }
 
-    /// The wire `Outcome` of a check of this day.
+    /// Returns the numeric protobuf `Outcome` of a check in this segment.
     pub fn outcome(&self, check: &PackedCheck) -> i64 {
         self.facts.get(check.fact).outcome
     }
 
-    /// A check of this day with all its columns.
+    /// Expands a check in this segment into a full [`StoredCheck`].
     pub fn stored(&self, check: &PackedCheck, monitor_id: MonitorId) -> StoredCheck {
         let fact = self.facts.get(check.fact);
         let started_us = check.due_us + check.late_ms.to_micros();
         let [resolve_us, connect_us, tls_us, processing_us, transfer_us] =
             check.phases.map(Step::us);
         let received_at = check.received_at();
+
         StoredCheck {
             agent_id: fact.agent_id.clone(),
             received_at,
@@ -181,11 +188,12 @@ impl Day {
         }
     }
 
-    /// The bytes to store.
+    /// Encodes the segment for storage.
     pub fn pack(&self) -> Vec<u8> {
         let mut columns: [Vec<i64>; COLUMNS] = Default::default();
         let (mut places, mut used) = (vec![None; self.facts.len()], Vec::new());
         let mut since_failure = EXACT_AFTER_FAILURE;
+
         for check in &self.checks {
             let is_plain =
                 self.outcome(check) == i64::from(Outcome::Ok as i32) && check.burst_index == 0;
@@ -198,6 +206,7 @@ impl Day {
             let row = numbers(check, is_exact, fact);
             columns.iter_mut().zip(row).for_each(|(column, number)| column.push(number));
         }
+
         let packed = Packed {
             rows: self.checks.len() as u32,
             columns: columns.iter().map(|column| Column::pack(column)).collect(),
@@ -206,7 +215,7 @@ impl Day {
         packed.encode_to_vec()
     }
 
-    /// Reads what [`Self::pack`] wrote.
+    /// Decodes a segment encoded by [`Self::pack`].
     pub fn unpack(body: &[u8]) -> Result<Self, Unreadable> {
         let packed = Packed::decode(body).map_err(Unreadable::because)?;
         let (rows, facts) = (packed.rows as usize, Facts::unpack(&packed.facts)?);
@@ -216,6 +225,7 @@ impl Day {
         if columns.len() < COLUMNS {
             return Err(Unreadable(format!("it has {} columns", columns.len())));
         }
+
         let checks = (0..rows).map(|row| check(std::array::from_fn(|column| columns[column][row])));
         let checks: Vec<_> = checks.collect();
         match checks.iter().all(|check| (check.fact as usize) < facts.len()) {
@@ -225,7 +235,7 @@ impl Day {
     }
 }
 
-/// A check as a row of numbers. [`check`] and `timings.rs` read them.
+/// Converts a check to one value per column. The layout must match [`decode_row`] and `timings.rs`.
 fn numbers(check: &PackedCheck, is_exact: bool, fact: i64) -> [i64; COLUMNS] {
     let arrived = check.arrived_ms.as_millis().div_euclid(ARRIVAL_MS);
     let mut arrived_rest = check.arrived_ms.as_millis().rem_euclid(ARRIVAL_MS);
@@ -234,11 +244,12 @@ fn numbers(check: &PackedCheck, is_exact: bool, fact: i64) -> [i64; COLUMNS] {
         ms => (2 + (ms - 2) / BEHIND_MS, (ms - 2) % BEHIND_MS),
     };
     if !is_exact {
-        // Rounds to an earlier arrival and a less complete agent, so that a check never seems to
-        // have come later.
+        // Round the arrival time down and the agent's lag up, so that a check never appears to have
+        // arrived later than it did.
         behind += i64::from(behind_rest > 0);
         (arrived_rest, behind_rest) = (0, 0);
     }
+
     let total = i64::from(check.total.0) - i64::from(check.expected().0);
     let [resolve, connect, tls, processing, transfer] =
         check.phases.map(|phase| i64::from(phase.0));
@@ -283,6 +294,7 @@ fn check(numbers: [i64; COLUMNS]) -> PackedCheck {
         behind_rest,
         fact,
     ] = numbers;
+
     let step = |number: i64| Step(u16::try_from(number).unwrap_or(0));
     let mut check = PackedCheck {
         due_us: TimestampMicros::from_micros(due_us),

@@ -1,4 +1,4 @@
-//! Data that many checks of a day share, stored once.
+//! Deduplicates the attributes that many of a day's checks have in common.
 
 use super::columns::Unreadable;
 use crate::ids::ConfirmationId;
@@ -11,10 +11,10 @@ use prost::Message;
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 
-/// The size limit of a day's facts when they are unpacked. A check has at most 18 KB of them.
+/// Maximum decompressed size of a day's attributes. Each check contributes at most 18 KB.
 const BYTES: u64 = 256 * 1024 * 1024;
 
-/// Everything about a check that is not a time, a size or its number.
+/// The fields of a check other than its times, body size and sequence numbers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Message)]
 pub(super) struct Fact {
     #[prost(int64, tag = "1")]
@@ -35,7 +35,7 @@ pub(super) struct Fact {
     pub(super) redirects: i64,
     #[prost(bytes = "vec", optional, tag = "9")]
     pub(super) details: Option<Vec<u8>>,
-    /// Empty for a scheduled check.
+    /// ID of the confirmation round, or empty for a scheduled check.
     #[prost(bytes = "vec", tag = "10")]
     pub(super) burst_id: Vec<u8>,
     #[prost(string, tag = "11")]
@@ -60,7 +60,7 @@ impl Fact {
         }
     }
 
-    /// The columns that it has; the others are empty.
+    /// Returns a result with these attributes, and default values in the other fields.
     pub(super) fn row(&self) -> NewResult {
         NewResult {
             outcome: self.outcome,
@@ -77,7 +77,8 @@ impl Fact {
         }
     }
 
-    /// The same without the headers and the beginning of the answer. `None` if it has neither.
+    /// Returns a copy without the response headers and body sample, or `None` if there is nothing
+    /// to remove.
     pub(super) fn without_answer(&self) -> Option<Self> {
         let failed = self.details.as_deref().filter(|_| self.reason.is_some());
         let decoded = failed.and_then(|bytes| wire::Details::decode(bytes).ok());
@@ -91,18 +92,19 @@ impl Fact {
         })
     }
 
-    /// Whether people see the same result in both.
+    /// Returns `true` if both checks have the same outcome, reason and message.
     pub(super) fn says_the_same(&self, other: &Self) -> bool {
         (self.outcome, &self.reason, &self.message)
             == (other.outcome, &other.reason, &other.message)
     }
 }
 
-/// The facts of a day, each once.
+/// An interning table for the attributes of a day's checks.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Facts {
     list: Vec<Fact>,
-    /// Filled when a second one is added.
+    /// Maps attributes to their index in `entries`. Built lazily, on the first lookup that needs
+    /// it.
     places: BTreeMap<Fact, u32>,
 }
 
@@ -121,24 +123,27 @@ impl Facts {
         self.list.len()
     }
 
-    /// The index of a fact. Most often, it is the one that was added last.
+    /// Returns the index of `attributes`, inserting them if necessary. The last entry is checked
+    /// first, because it usually matches.
     pub(super) fn place(&mut self, fact: Fact) -> u32 {
         let next = self.list.len() as u32;
         if self.list.last() == Some(&fact) {
             return next - 1;
         }
+
         if self.places.len() < self.list.len() {
             self.places = self.list.iter().cloned().zip(0..).collect();
         }
         if let Some(place) = self.places.get(&fact) {
             return *place;
         }
+
         self.places.insert(fact.clone(), next);
         self.list.push(fact);
         next
     }
 
-    /// See [`super::Day::change_texts`].
+    /// See [`super::DaySegment::rewrite_text_fields`].
     pub(super) fn change_texts(
         &mut self,
         message: impl Fn(&str) -> Option<String>,
@@ -157,11 +162,11 @@ impl Facts {
         is_changed
     }
 
-    /// The facts at these places, in their order.
+    /// Encodes and compresses the entries at `indices`, in that order.
     pub(super) fn pack(&self, places: &[u32]) -> Vec<u8> {
         let list = List { facts: places.iter().map(|place| self.get(*place).clone()).collect() };
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
-        // Writing into memory does not fail.
+        // Writing to a `Vec` cannot fail.
         match encoder.write_all(&list.encode_to_vec()) {
             Ok(()) => encoder.finish().unwrap_or_default(),
             Err(_) => Vec::new(),

@@ -1,4 +1,4 @@
-//! The checks of any number of series and days, in a few kilobytes.
+//! A histogram that summarises the checks of any number of series and days in a few kilobytes.
 
 use super::{Quarter, Step, Summary, Unreadable, packed_timings};
 use crate::latency::Timing;
@@ -6,11 +6,11 @@ use crate::time::{Micros, Timestamp};
 use crate::uptime::overlap;
 use std::ops::Range;
 
-/// Counts scheduled checks, and the durations of the successful ones.
+/// Counts scheduled checks, and records the response times of the successful checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Histogram {
     pub failed: u64,
-    /// By [`Step`].
+    /// Number of successful checks, indexed by [`DurationBucket`].
     successes: Vec<u64>,
 }
 
@@ -39,7 +39,8 @@ impl Histogram {
         self.successes.iter().sum()
     }
 
-    /// The duration that this `share` of the successful checks does not exceed, µs.
+    /// Returns the response time in microseconds that the given `fraction` of successful checks
+    /// don't exceed.
     pub fn quantile(&self, share: f64) -> Option<Micros> {
         let (wanted, mut seen) = ((self.successes() as f64 * share).ceil() as u64, 0);
         let step = self.successes.iter().position(|count| {
@@ -58,7 +59,7 @@ impl Histogram {
     }
 }
 
-/// Collects the packed checks of a series within a range (ms).
+/// Builds a histogram from a series' packed checks within a time range.
 #[derive(Debug)]
 pub struct PackedRange {
     range: Range<Timestamp>,
@@ -70,8 +71,11 @@ impl PackedRange {
         Self { range, checks: Histogram::default() }
     }
 
-    /// Whole quarters come from the summary, and parts of them from the segment. If retention has
-    /// deleted that, a quarter belongs to the range that has its middle.
+    /// Adds the checks from one day that fall within the range.
+    ///
+    /// Fully covered six-hour periods are read from `summary`, and partially covered periods from
+    /// `segment`. If retention has deleted the segment, a period is included when its midpoint is
+    /// in the range.
     pub fn add_day(
         &mut self,
         day: i64,

@@ -1,11 +1,11 @@
-//! The results of a region as spans in which every check had the same state.
+//! Groups a region's results into time spans of equal state.
 
 use super::StoredCheck;
 use crate::correlation::RegionState;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::wire::Outcome;
 
-/// A time in which every check had the same state.
+/// A period during which every check had the same state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaneSpan {
     pub from: Timestamp,
@@ -15,8 +15,8 @@ pub struct LaneSpan {
     pub message: Option<String>,
 }
 
-/// The spans of `checks`, which are in order, between two times (ms). After `gap_ms` without a
-/// check, the state is unknown.
+/// Groups chronologically ordered `checks` into spans between `from` and `to`. The state becomes
+/// unknown after `max_gap_ms` without a check.
 pub fn lane(
     checks: Vec<StoredCheck>,
     gap_ms: TimeDelta,
@@ -31,6 +31,7 @@ pub fn lane(
             add(&mut spans, unknown(silent_from));
         }
         seen_at = at;
+
         let row = check.row;
         let state = match i32::try_from(row.outcome).map(Outcome::try_from) {
             Ok(Ok(Outcome::Ok)) => RegionState::Up,
@@ -43,6 +44,7 @@ pub fn lane(
             LaneSpan { from: at, to: at, state, reason: row.reason, message: row.message },
         );
     }
+
     if to - seen_at > gap_ms && !spans.is_empty() {
         add(&mut spans, unknown(seen_at + gap_ms));
     }
@@ -56,7 +58,7 @@ fn unknown(from: Timestamp) -> LaneSpan {
     LaneSpan { from, to: from, state: RegionState::Unknown, reason: None, message: None }
 }
 
-/// Adds a span where the last one ends, unless it has the same state.
+/// Ends the last span and appends `next`, unless both have the same state and reason.
 fn add(spans: &mut Vec<LaneSpan>, next: LaneSpan) {
     let Some(last) = spans.last_mut() else { return spans.push(next) };
     if (last.state, &last.reason) != (next.state, &next.reason) {

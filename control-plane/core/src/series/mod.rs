@@ -1,10 +1,12 @@
-//! How the checks of a series are stored. A series has the checks of one monitor in one region.
+//! Storage formats for a series: the checks of one monitor in one region.
 //!
-//! Recent checks are rows of a table. Older ones are packed: a [`Day`] has all checks that were due
-//! on one UTC day, in a few bytes each, and a [`Summary`] has the numbers for charts of months.
-//! Packing rounds durations to 1 %, and the arrival of a check to 100 ms while nothing fails. Of
-//! equal failures in a row, only the first and the last keep the headers and the beginning of the
-//! answer. Everything else stays exact.
+//! Recent checks are table rows, and older checks are packed. A [`DaySegment`] contains every check
+//! due on one UTC day, using a few bytes each, and a [`DaySummary`] contains the aggregates for
+//! charts that span months.
+//!
+//! Packing rounds durations to within 1%, and arrival times to 100 ms while nothing is failing. In
+//! a run of identical failures, only the first and last keep the response headers and body sample.
+//! All other data is preserved exactly.
 
 mod change;
 mod chart;
@@ -33,35 +35,35 @@ pub use steps::Step;
 pub use summary::{QUARTERS, Quarter, Summary};
 pub use timings::packed_timings;
 
-/// Length of a UTC day, µs.
+/// Length of a UTC day in microseconds.
 pub const DAY_US: Micros = Micros::from_secs(86_400);
 
-/// A stored check with where it came from.
+/// A stored check result, with the agent that reported it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredCheck {
     pub agent_id: String,
-    /// When it was stored, ms.
+    /// When the result was stored.
     pub received_at: Timestamp,
-    /// How far its agent had reported with the same batch.
+    /// The time up to which the agent had reported all results, as of this check's batch.
     pub through: Through,
-    /// Its `burst_index` is below 0 if the check has no date.
+    /// The check result. Its `confirmation_index` is negative if the check is undated.
     pub row: NewResult,
 }
 
 impl StoredCheck {
-    /// The order within a series. A key is stored once.
+    /// Returns the key that orders and uniquely identifies checks within a series.
     pub fn key(&self) -> (TimestampMicros, i64, i64) {
         (self.row.due_us, self.row.revision, self.row.burst_index)
     }
 
-    /// Whether its times count from a boot of the host in which the agent never reached the control
-    /// plane.
+    /// Returns `true` if the check's times are relative to a host boot during which the agent never
+    /// reached the control plane.
     pub fn is_undated(&self) -> bool {
         self.row.burst_index < 0
     }
 }
 
-/// The UTC day of a time in µs, counted from the Unix epoch.
+/// Converts a Unix time in microseconds to the number of UTC days since the epoch.
 pub fn day_of(due_us: TimestampMicros) -> i64 {
     due_us.div_euclid(DAY_US)
 }

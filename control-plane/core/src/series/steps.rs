@@ -1,14 +1,15 @@
-//! Durations in steps of 2 %, so that a stored one is off by at most 1 %.
+//! Logarithmic duration buckets. Buckets are 2% apart, so a stored duration is accurate to within
+//! 1%.
 
 use crate::time::Micros;
 use std::sync::LazyLock;
 
-/// The factor from one step to the next.
+/// Ratio between the durations of adjacent buckets.
 const GROWTH: f64 = 1.02;
-/// Steps up to a day, and two more for "none" and 0.
+/// Number of buckets: enough to cover a day, plus one for a missing duration and one for zero.
 const STEPS: u16 = 1_280;
 
-/// A duration, or none.
+/// An optional duration, stored as a logarithmic bucket index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Step(pub u16);
 
@@ -20,7 +21,7 @@ static MICROSECONDS: LazyLock<Vec<i64>> = LazyLock::new(|| {
 impl Step {
     pub const NONE: Self = Self(0);
 
-    /// The step nearest to a duration in µs.
+    /// Returns the bucket closest to a duration in microseconds.
     pub fn of(us: Option<Micros>) -> Self {
         match us {
             None => Self::NONE,
@@ -32,32 +33,33 @@ impl Step {
         }
     }
 
-    /// The duration in µs.
+    /// Returns the duration in microseconds, or `None` if it is missing.
     pub fn us(self) -> Option<Micros> {
         (self.0 > 0).then(|| Micros::from_micros(MICROSECONDS[usize::from(self.0.min(STEPS - 1))]))
     }
 
-    /// The duration in µs of a step that stands for itself and the step below.
+    /// Returns the duration in microseconds for a bucket that was merged with the bucket below it.
     pub(super) fn pair_us(self) -> Option<Micros> {
         let below = Self(self.0.saturating_sub(1)).us().unwrap_or(Micros::ZERO);
-        // Slightly below the middle, the relative errors to both sides are equal.
+        // Pick a value just below the midpoint, where the relative error is the same in both
+        // directions.
         self.us().map(|us| below + ((us - below) * 49 + Micros::from_micros(50)) / 100)
     }
 }
 
-/// Durations with how often each occurred. The default of `T` means no duration.
+/// A list of durations and their frequencies. `T::default()` represents a missing duration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Spread<T = Step>(pub(super) Vec<(T, u32)>);
 
 impl<T: Copy + Default + Ord> Spread<T> {
-    /// Adds a duration, if there is one.
+    /// Records `count` occurrences of `duration`, ignoring missing durations.
     pub fn add(&mut self, step: T, count: u32) {
         if step != T::default() && count > 0 {
             self.0.push((step, count));
         }
     }
 
-    /// The duration that this `share` of all does not exceed.
+    /// Returns the duration that the given `fraction` of samples don't exceed.
     pub fn quantile(&mut self, share: f64) -> T {
         self.0.sort_unstable();
         let all: u64 = self.0.iter().map(|(_, count)| u64::from(*count)).sum();

@@ -1,4 +1,4 @@
-//! The numbers of a day that charts of months need.
+//! Daily aggregates for charts that span months.
 
 use super::columns::Unreadable;
 use super::steps::Spread;
@@ -7,31 +7,32 @@ use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
 
-/// Parts of a day.
+/// Number of six-hour periods in a day.
 pub const QUARTERS: usize = 4;
 const QUARTER_US: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS as i64);
-/// Parts of a quarter with a median of their own.
+/// Number of half-hourly medians stored for each six-hour period.
 const HALF_HOURS: usize = 12;
 
-/// A day of a series in numbers. Confirmation checks are not in it.
+/// Aggregate statistics for one day of a series, excluding confirmation checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Summary {
     pub quarters: [Quarter; QUARTERS],
 }
 
-/// A quarter of a day.
+/// Aggregate statistics for a six-hour period.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Quarter {
     pub ok: u32,
     pub degraded: u32,
     pub failed: u32,
-    /// How long successful checks took, to 2 %.
+    /// Total durations of the successful checks, accurate to within 2%.
     pub totals: Spread,
-    /// Version 0.2.0 stored it, and counted two steps of the totals as one.
+    /// Whether adjacent buckets in `durations` are merged in pairs, as in summaries written by
+    /// version 0.2.0.
     pub has_paired_steps: bool,
-    /// Medians of the phases of successful checks, in the order of `Phases`.
+    /// Median duration of each phase of the successful checks, in the field order of `Phases`.
     pub phases: [Step; 5],
-    /// Medians of the totals, by half hours.
+    /// Median total duration for each half hour.
     pub half_hours: [Step; HALF_HOURS],
 }
 
@@ -41,7 +42,7 @@ struct PackedSummary {
     quarters: Vec<PackedQuarter>,
 }
 
-/// Each step is the difference to the one before.
+/// The stored form of a six-hour summary. Bucket indices are delta-encoded.
 #[derive(Clone, PartialEq, Message)]
 struct PackedQuarter {
     #[prost(uint32, tag = "1")]
@@ -50,7 +51,7 @@ struct PackedQuarter {
     degraded: u32,
     #[prost(uint32, tag = "3")]
     failed: u32,
-    /// Pairs of a step and a count.
+    /// Alternating bucket index deltas and counts.
     #[prost(uint32, repeated, tag = "4")]
     totals: Vec<u32>,
     #[prost(sint32, repeated, tag = "5")]
@@ -60,11 +61,12 @@ struct PackedQuarter {
 }
 
 impl Summary {
-    /// The summary of a day.
+    /// Summarises the scheduled checks in `day`.
     pub fn of(day: &Day) -> Self {
         let mut summary = Self::default();
         let mut phases: [[Spread; 5]; QUARTERS] = Default::default();
         let mut half_hours: [[Spread; HALF_HOURS]; QUARTERS] = Default::default();
+
         for check in day.checks().iter().filter(|check| check.burst_index == 0) {
             let time = check.due_us.rem_euclid(DAY_US);
             let place = (time / QUARTER_US) as usize;
@@ -78,6 +80,7 @@ impl Summary {
                 }
                 _ => continue,
             }
+
             quarter.totals.add(check.duration(), 1);
             let half_hour = time % QUARTER_US * HALF_HOURS as i64 / QUARTER_US;
             half_hours[place][half_hour as usize].add(check.duration(), 1);
@@ -85,6 +88,7 @@ impl Summary {
                 spread.add(phase, 1);
             }
         }
+
         for (place, quarter) in summary.quarters.iter_mut().enumerate() {
             quarter.totals.gather();
             quarter.phases = std::array::from_fn(|phase| phases[place][phase].median());
@@ -93,12 +97,12 @@ impl Summary {
         summary
     }
 
-    /// When a quarter of this day begins, µs.
+    /// Returns the start of the given quarter of `day`, in microseconds since the Unix epoch.
     pub fn begins_us(day: i64, quarter: usize) -> TimestampMicros {
         TimestampMicros::UNIX_EPOCH + day * DAY_US + quarter as i64 * QUARTER_US
     }
 
-    /// The bytes to store.
+    /// Encodes the summary for storage.
     pub fn pack(&self) -> Vec<u8> {
         let quarters = self.quarters.iter().map(|quarter| {
             let mut before = 0;
@@ -107,11 +111,13 @@ impl Summary {
                 step - std::mem::replace(&mut before, step)
             });
             let medians = medians.collect();
+
             let mut before = 0;
             let totals = quarter.totals.0.iter().flat_map(|(step, count)| {
                 let step = u32::from(step.0);
                 [step - std::mem::replace(&mut before, step), *count]
             });
+
             PackedQuarter {
                 ok: quarter.ok,
                 degraded: quarter.degraded,
@@ -124,7 +130,7 @@ impl Summary {
         PackedSummary { quarters: quarters.collect() }.encode_to_vec()
     }
 
-    /// Reads what [`Self::pack`] wrote.
+    /// Decodes a summary encoded by [`Self::pack`].
     pub fn unpack(body: &[u8]) -> Result<Self, Unreadable> {
         let packed = PackedSummary::decode(body).map_err(Unreadable::because)?;
         let mut summary = Self::default();
@@ -132,6 +138,7 @@ impl Summary {
             (quarter.ok, quarter.degraded, quarter.failed) =
                 (packed.ok, packed.degraded, packed.failed);
             quarter.has_paired_steps = !packed.has_single_steps;
+
             let mut at = 0i32;
             let mut medians = packed.medians.into_iter().map(|by| {
                 at = at.wrapping_add(by);
@@ -140,6 +147,7 @@ impl Summary {
             let mut next = || medians.next().unwrap_or_default();
             quarter.phases = std::array::from_fn(|_| next());
             quarter.half_hours = std::array::from_fn(|_| next());
+
             let mut at = 0u32;
             quarter.totals.0.reserve(packed.totals.len() / 2);
             for &[delta, count] in packed.totals.as_chunks().0 {
@@ -152,7 +160,7 @@ impl Summary {
 }
 
 impl Spread {
-    /// Puts equal steps together, in order.
+    /// Sorts the entries and merges those in the same bucket.
     fn gather(&mut self) {
         self.0.sort_unstable();
         self.0.dedup_by(|next, kept| {

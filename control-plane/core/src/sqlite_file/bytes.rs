@@ -1,4 +1,4 @@
-//! Numbers as SQLite writes them: big-endian, or as varints.
+//! Decoders for SQLite's big-endian and variable-length integers.
 
 pub(super) fn u16_at(page: &[u8], at: usize) -> Option<usize> {
     let bytes = page.get(at..at.checked_add(2)?)?;
@@ -10,7 +10,8 @@ pub(super) fn u32_at(page: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_be_bytes(bytes.try_into().ok()?))
 }
 
-/// A varint and the offset behind it. The ninth byte counts with all its bits.
+/// Reads a varint, returning its value and the offset of the next byte. All eight bits of the ninth
+/// byte are data.
 pub(super) fn varint_at(page: &[u8], at: usize) -> Option<(u64, usize)> {
     let mut value = 0;
     for (index, byte) in page.get(at..)?.iter().take(9).enumerate() {

@@ -1,13 +1,13 @@
-//! How many bytes a cell of a b-tree page takes, and which overflow pages hold the rest of its row.
+//! Parses b-tree cells to find their size and their overflow pages.
 
 use super::Layout;
 use super::bytes::{u32_at, varint_at};
 use std::ops::Range;
 
-/// No cell takes less, even if it has fewer bytes.
+/// Minimum space that a cell occupies, even if its content is shorter.
 const MIN_BYTES: usize = 4;
 
-/// The four kinds of b-tree pages, by their first byte.
+/// The type of a b-tree page, as identified by its first byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     IndexInterior = 2,
@@ -33,11 +33,11 @@ impl Kind {
 pub struct Chain {
     pub first: u32,
     pub pages: usize,
-    /// Bytes of the last page that are used, from its start.
+    /// Number of bytes in use at the start of the last page.
     pub last_used: usize,
 }
 
-/// The bytes of the cell at `start`, and its overflow pages.
+/// Parses the cell at `start`, returning its byte range and its overflow chain, if any.
 pub(super) fn read(
     layout: &Layout,
     kind: Kind,
@@ -59,11 +59,12 @@ pub(super) fn read(
             end += 4;
         }
     }
+
     let end = end.max(start + MIN_BYTES);
     (end <= layout.usable).then_some((start..end, chain))
 }
 
-/// How much of a payload is in the cell itself.
+/// Returns the number of payload bytes stored in the cell itself rather than in overflow pages.
 fn local_bytes(layout: &Layout, kind: Kind, payload: usize) -> usize {
     let usable = layout.usable;
     let max = match kind {

@@ -1,4 +1,4 @@
-//! A trunk page of the freelist. It lists free pages, whose content is not used.
+//! Parses freelist trunk pages, which list the free pages whose content is unused.
 
 use super::Layout;
 use super::bytes::u32_at;
@@ -6,22 +6,23 @@ use std::ops::Range;
 
 const HEADER_BYTES: usize = 8;
 
-/// The free pages that a trunk page lists.
+/// A parsed freelist trunk page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trunk {
     pub leaves: Vec<u32>,
-    /// The bytes behind the list.
+    /// The unused bytes after the list of leaf pages.
     pub unused: Range<usize>,
 }
 
 impl Trunk {
-    /// Reads a page that is known to be a trunk.
+    /// Parses a page that is known to be a freelist trunk.
     pub fn read(layout: &Layout, page: &[u8]) -> Option<Self> {
         let count = usize::try_from(u32_at(page, 4)?).ok()?;
         let end = HEADER_BYTES + count.checked_mul(4)?;
         if page.len() != layout.page_size || end > layout.usable {
             return None;
         }
+
         let leaves = (HEADER_BYTES..end).step_by(4).map(|at| u32_at(page, at));
         let leaves: Vec<u32> = leaves.collect::<Option<_>>()?;
         // Page 1 is never free.

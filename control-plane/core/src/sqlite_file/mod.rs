@@ -1,7 +1,8 @@
-//! Finds the unused bytes of a SQLite file (<https://sqlite.org/fileformat2.html>).
+//! Locates the unused bytes in a SQLite database file (see <https://sqlite.org/fileformat2.html>).
 //!
-//! SQLite leaves deleted text in such bytes. `control-plane/store/src/sqlite/unused/` overwrites them with
-//! zeros. A page that breaks a rule of the format gives `None` and must stay as it is.
+//! SQLite leaves deleted data in these bytes, so `control-plane/store/src/sqlite/unused/`
+//! overwrites them with zeros. Parsing returns `None` for a page that violates the file format, and
+//! such a page must not be modified.
 
 mod bytes;
 mod cell;
@@ -17,23 +18,25 @@ pub use node::Node;
 use bytes::{u16_at, u32_at};
 use std::ops::Range;
 
-/// The first byte of an overflow page, or of a freelist trunk, is the highest of a page number. In files
-/// with fewer pages it is 0 or 1, which no b-tree page begins with.
+/// Page count below which page types can be identified by their first byte.
+///
+/// Overflow and freelist trunk pages start with a big-endian page number. Below this limit its
+/// first byte is 0 or 1, which is never a valid b-tree page type.
 const MAX_PAGES: u32 = 1 << 25;
-/// Offset of the byte that file locks use; its page holds nothing.
+/// Offset of the byte used for file locking. The page that contains it holds no data.
 const LOCK_BYTE: usize = 1 << 30;
 
-/// How a file is divided into pages.
+/// The page layout of a database file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Layout {
     pub page_size: usize,
-    /// Bytes of a page that SQLite uses; the rest is reserved for extensions.
+    /// Number of bytes per page that SQLite uses. The remainder is reserved for extensions.
     pub usable: usize,
     has_pointer_map: bool,
 }
 
 impl Layout {
-    /// Reads the header in the first page of a file with `pages` pages.
+    /// Parses the database header from the first page of a file with `page_count` pages.
     pub fn read(first_page: &[u8], pages: u32) -> Option<Self> {
         let page_size = match u16_at(first_page, 16)? {
             1 => 65_536,
@@ -50,7 +53,8 @@ impl Layout {
         is_sound.then_some(Self { page_size, usable, has_pointer_map })
     }
 
-    /// Whether the page is a pointer map, which files with `auto_vacuum` have.
+    /// Returns `true` if the page is a pointer map page. These only exist when `auto_vacuum` is
+    /// enabled.
     fn is_pointer_map(&self, number: u32) -> bool {
         if !self.has_pointer_map || number < 2 {
             return false;
@@ -62,7 +66,7 @@ impl Layout {
     }
 }
 
-/// Overwrites `unused` with zeros and returns whether that changed anything.
+/// Overwrites the `unused` ranges with zeros. Returns `true` if any byte changed.
 pub fn clear(page: &mut [u8], unused: &[Range<usize>]) -> bool {
     let mut is_changed = false;
     for range in unused {

@@ -1,14 +1,15 @@
-//! The unused bytes of a b-tree page.
+//! Locates the unused bytes in a b-tree page.
 //!
-//! They lie between the cell pointers and the cells, in freeblocks behind their header of four bytes, and in
-//! fragments of one to three bytes. Cells, freeblocks and fragments must fill the content area exactly.
+//! Unused bytes occur between the cell pointer array and the cells, after the four-byte header of
+//! each freeblock, and in fragments of one to three bytes. Cells, freeblocks and fragments must
+//! fill the content area exactly.
 
 use super::Layout;
 use super::bytes::u16_at;
 use super::cell::{self, Chain, Kind};
 use std::ops::Range;
 
-/// On the first page, the header of the file comes before that of the page.
+/// Size of the database header, which precedes the page header on the first page.
 const FILE_HEADER_BYTES: usize = 100;
 const FREEBLOCK_HEADER_BYTES: usize = 4;
 
@@ -16,16 +17,17 @@ const FREEBLOCK_HEADER_BYTES: usize = 4;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
     pub unused: Vec<Range<usize>>,
-    /// The overflow pages of its cells.
+    /// The overflow chains of the page's cells.
     pub chains: Vec<Chain>,
 }
 
 impl Node {
-    /// Reads page `number`. `None` if it is no b-tree page, or breaks a rule.
+    /// Parses a page, returning `None` if it isn't a valid b-tree page.
     pub fn read(layout: &Layout, number: u32, page: &[u8]) -> Option<Self> {
         if page.len() != layout.page_size || layout.is_pointer_map(number) {
             return None;
         }
+
         let header = if number == 1 { FILE_HEADER_BYTES } else { 0 };
         let kind = Kind::of(*page.get(header)?)?;
         let pointers = header + if kind.is_leaf() { 8 } else { 12 };
@@ -38,6 +40,7 @@ impl Node {
         if gap.start > gap.end || gap.end > layout.usable {
             return None;
         }
+
         let mut chains = Vec::new();
         let mut blocks = freeblocks(layout, page, header + 1, content)?;
         let mut unused = vec![gap];
@@ -48,18 +51,20 @@ impl Node {
             blocks.push(bytes);
             chains.extend(chain);
         }
+
         let fragments = between(blocks, content..layout.usable)?;
         let fragmented: usize = fragments.iter().map(Range::len).sum();
         if fragmented != usize::from(*page.get(header + 7)?) {
             return None;
         }
+
         unused.extend(fragments);
         unused.retain(|range| !range.is_empty());
         Some(Self { unused, chains })
     }
 }
 
-/// The list of freeblocks, which must ascend.
+/// Reads the linked list of freeblocks, which must be in ascending order.
 fn freeblocks(
     layout: &Layout,
     page: &[u8],
@@ -79,7 +84,8 @@ fn freeblocks(
     Some(blocks)
 }
 
-/// What `blocks` leave of `area`. `None` if two of them overlap, or one begins outside.
+/// Returns the ranges of `area` that no block covers, or `None` if blocks overlap or one starts
+/// before the area.
 fn between(mut blocks: Vec<Range<usize>>, area: Range<usize>) -> Option<Vec<Range<usize>>> {
     blocks.sort_by_key(|block| block.start);
     let mut left = Vec::new();

@@ -3,7 +3,7 @@ use super::*;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
-/// What fills the unused bytes of the pages here.
+/// Value that fills the unused bytes of test pages.
 const REMAINS: u8 = 0xaa;
 const MAX_FRAGMENTED: usize = 60;
 
@@ -33,20 +33,22 @@ fn put(page: &mut [u8], at: usize, value: usize) {
     page[at..at + 2].copy_from_slice(&(value as u16).to_be_bytes());
 }
 
-/// A leaf of a table, and the bytes of it that are used.
+/// A table leaf page and the offsets of the bytes in use.
 struct Leaf {
     page: Vec<u8>,
     used: BTreeSet<usize>,
 }
 
 impl Leaf {
-    /// Places rows of these sizes from the end of the page, each below a hole, as long as they fit.
+    /// Builds a page from `(payload size, gap size)` pairs, filling it from the end until no more
+    /// rows fit.
     fn new(layout: &Layout, number: u32, rows: &[(usize, usize)]) -> Self {
         let mut page = vec![REMAINS; layout.page_size];
         let start = if number == 1 { 100 } else { 0 };
         let (mut content, mut pointers) = (layout.usable, start + 8);
         let (mut freeblock, mut fragmented) = (0, 0);
         let mut used: BTreeSet<usize> = (0..start + 8).chain(layout.usable..page.len()).collect();
+
         for (payload, hole) in rows {
             let mut cell = [varint(*payload), vec![1]].concat();
             cell.resize(cell.len() + payload, b'r');
@@ -55,6 +57,7 @@ impl Leaf {
             if content < pointers + 2 + hole + cell.len() || *payload > layout.usable - 35 {
                 break;
             }
+
             content -= hole;
             if hole < 4 {
                 fragmented += hole;
@@ -64,12 +67,14 @@ impl Leaf {
                 used.extend(content..content + 4);
                 freeblock = content;
             }
+
             content -= cell.len();
             page[content..content + cell.len()].copy_from_slice(&cell);
             put(&mut page, pointers, content);
             used.extend((content..content + cell.len()).chain(pointers..pointers + 2));
             pointers += 2;
         }
+
         page[start] = Kind::TableLeaf as u8;
         put(&mut page, start + 1, freeblock);
         put(&mut page, start + 3, (pointers - start - 8) / 2);
@@ -129,6 +134,7 @@ fn pages_that_are_no_nodes_are_not_read() {
     let leaf = Leaf::new(&layout, 2, &[(9, 9)]).page;
     assert!(Node::read(&layout, 2, &leaf).is_some());
     assert_eq!(Node::read(&layout, 2, &leaf[..511]), None);
+
     let mut first_page = header(512, 0);
     first_page[55] = 1;
     let layout = Layout::read(&first_page, 9).unwrap();
@@ -156,6 +162,7 @@ fn impossible_offsets_leave_a_page_alone() {
         put(&mut page, at, value);
         assert_eq!(Node::read(&layout, 2, &page), None, "{why}");
     }
+
     let mut page = good;
     page[7] += 1;
     assert_eq!(Node::read(&layout, 2, &page), None, "other fragments than the header says");
@@ -172,6 +179,7 @@ fn a_long_row_names_its_overflow_pages() {
     put(&mut page, 3, 1);
     put(&mut page, 5, start);
     put(&mut page, 8, start);
+
     let node = Node::read(&layout, 2, &page).unwrap();
     assert_eq!(node.chains, [Chain { first: 7, pages: 2, last_used: 512 }]);
     assert_eq!(node.unused.first(), Some(&(10..start)));

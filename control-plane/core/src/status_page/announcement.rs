@@ -1,7 +1,7 @@
-//! Decides which occurrences of repeating maintenance windows a page announces as planned work.
+//! Decides which occurrences of recurring maintenance windows a status page announces.
 //!
-//! Its times identify an occurrence. So a replaced window is not announced again, and windows with
-//! the same times share a post.
+//! An occurrence is identified by its start and end times, so replacing a window doesn't repeat the
+//! announcement, and windows with the same times share a post.
 
 use super::{Post, PostKind, PostState, StatusPage, TITLE_CHARS, UPDATES, Update};
 use crate::ids::StatusPostId;
@@ -12,13 +12,14 @@ use crate::words::words;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// How long before its start an occurrence is announced at the earliest, ms.
+/// Maximum time in advance that an occurrence is announced.
 pub const AHEAD_MS: TimeDelta = TimeDelta::from_days(7);
-/// Occurrences that a page announces at once.
+/// Maximum number of occurrences that a page announces at the same time.
 const ANNOUNCED: usize = 10;
 const TITLE: &str = "Planned maintenance";
 
-/// Whether a page announces repeating maintenance windows, and with their names.
+/// Controls whether a page announces recurring maintenance windows, and whether it shows their
+/// names.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum MaintenanceNotice {
     #[default]
@@ -27,7 +28,7 @@ pub enum MaintenanceNotice {
     Named,
 }
 words!(
-    /// How a status page announces the repeating maintenance windows that cover its monitors.
+    /// How a status page announces the recurring maintenance windows that affect its monitors.
     MaintenanceNotice,
     "way to announce maintenance",
     Hidden = "hidden",
@@ -35,14 +36,15 @@ words!(
     Named = "named"
 );
 
-/// A repeating window, and its occurrences that end after now and begin within [`AHEAD_MS`].
+/// A recurring maintenance window, with the unfinished occurrences that start within
+/// [`MAX_LEAD_TIME_MS`].
 #[derive(Debug, Clone)]
 pub struct Window {
     pub suppression: Suppression,
     pub times: Vec<Range<Timestamp>>,
 }
 
-/// An occurrence as visitors see it.
+/// One occurrence of a maintenance window, as shown to visitors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Occurrence {
     pub time: Range<Timestamp>,
@@ -50,21 +52,22 @@ pub struct Occurrence {
     pub parts: Vec<String>,
 }
 
-/// A difference between what a page has announced and what will happen.
+/// A change needed to bring a page's announcements into line with the maintenance schedule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
     Announce(Occurrence),
-    /// Its title or its parts have changed. Subscribers are not notified.
+    /// Updates the title or affected components, without notifying subscribers.
     Revise(Occurrence),
-    /// The work that was announced for these times has other times. It keeps its post.
+    /// Moves the maintenance announced for the given time range to new times, keeping its post.
     Move(Range<Timestamp>, Occurrence),
-    /// No window has it any more.
+    /// Withdraws an occurrence that is no longer part of any window.
     Withdraw(Range<Timestamp>),
-    /// Its time has passed.
+    /// Stops tracking an occurrence that has ended.
     Forget(Range<Timestamp>),
 }
 
-/// `monitors` has the labels of the page's monitors, by name.
+/// Compares the `announced` occurrences with `windows` and returns the changes needed. `monitors`
+/// maps the page's monitor names to their labels.
 pub fn steps(
     page: &StatusPage,
     monitors: &BTreeMap<String, Labels>,
@@ -82,6 +85,7 @@ pub fn steps(
             Some(_) => {}
         }
     }
+
     let mut next: Vec<Occurrence> =
         coming.into_values().filter_map(|(one, is_next)| is_next.then_some(one)).collect();
     for old in gone {
@@ -92,6 +96,7 @@ pub fn steps(
             None => Step::Withdraw(old.time.clone()),
         });
     }
+
     if page.published && page.maintenance != MaintenanceNotice::Hidden {
         let room = ANNOUNCED.saturating_sub(announced.len());
         steps.extend(next.into_iter().take(room).map(Step::Announce));
@@ -99,7 +104,8 @@ pub fn steps(
     steps
 }
 
-/// The occurrences by start and end, each with whether it is the next one of a window.
+/// Returns the occurrences keyed by start and end time, each with a flag that is set if it is a
+/// window's next occurrence.
 fn occurrences(
     page: &StatusPage,
     monitors: &BTreeMap<String, Labels>,
@@ -115,6 +121,7 @@ fn occurrences(
             MaintenanceNotice::Named => suppression.text.chars().take(TITLE_CHARS).collect(),
             MaintenanceNotice::Unnamed | MaintenanceNotice::Hidden => TITLE.to_owned(),
         };
+
         for (place, time) in times.iter().enumerate().filter(|_| !parts.is_empty()) {
             let new = Occurrence { time: time.clone(), title: title.clone(), parts: Vec::new() };
             let (one, is_next) = all.entry((time.start, time.end)).or_insert((new, false));
@@ -128,7 +135,8 @@ fn occurrences(
 }
 
 impl Occurrence {
-    /// Whether visitors see it as the same work. Work that has begun cannot move to the future.
+    /// Returns `true` if visitors would regard this as a rescheduling of `old`. Maintenance that
+    /// has started can't be moved to the future.
     fn can_replace(&self, old: &Self, now: Timestamp) -> bool {
         let is_related = self.title == old.title
             || (self.time.start < old.time.end && old.time.start < self.time.end);
@@ -137,7 +145,8 @@ impl Occurrence {
             && (old.time.start > now || self.time.start <= now)
     }
 
-    /// Gives the post these times. Returns the time of the update that says so, if they differ.
+    /// Updates `post` to match this occurrence. If the times changed, appends an update to the post
+    /// and returns its timestamp.
     pub fn reschedule(&self, post: &mut Post, now: Timestamp) -> Option<Timestamp> {
         (post.title, post.parts) = (self.title.clone(), self.parts.clone());
         let has_begun = post.starts_at <= now && self.time.start <= now;
@@ -145,11 +154,12 @@ impl Occurrence {
         if times == (post.starts_at, post.ends_at) {
             return None;
         }
+
         (post.starts_at, post.ends_at) = times;
         let state = if post.is_under_way(now) { PostState::UnderWay } else { PostState::Planned };
         let (at, text) =
             (next_update_at(post, now), "The time of this work has changed.".to_owned());
-        // Leaves room for this update and for a withdrawal.
+        // Leave room for this update and for a later withdrawal.
         post.updates.truncate(UPDATES - 2);
         post.updates.push(Update { at, state, text, cancelled: false });
         Some(at)
@@ -170,7 +180,8 @@ impl Occurrence {
     }
 }
 
-/// The update that ends the post of a withdrawn occurrence. `None` if it has ended.
+/// Returns the update that closes the post for a withdrawn occurrence, or `None` if the post has
+/// already ended.
 pub fn withdrawal(post: &Post, now: Timestamp) -> Option<Update> {
     let cancelled = !post.is_under_way(now);
     let text = if cancelled { "This work will not take place." } else { "This work has ended." };
@@ -179,7 +190,8 @@ pub fn withdrawal(post: &Post, now: Timestamp) -> Option<Update> {
     post.over_at(now).is_none().then_some(update)
 }
 
-/// Its time identifies an update in the queue of subscribers.
+/// Returns a timestamp later than the post's last update, because the subscriber queue identifies
+/// updates by their time.
 fn next_update_at(post: &Post, now: Timestamp) -> Timestamp {
     now.max(post.updates.last().map_or(now, |last| last.at + TimeDelta::MILLISECOND))
 }

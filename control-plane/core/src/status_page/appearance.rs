@@ -1,4 +1,4 @@
-//! What makes a status page a company's own: logo, colour, links, and the sites that may frame it.
+//! Status page branding: the logo, colour, header links and the sites allowed to embed the page.
 
 use super::{Colour, check_line, logo};
 use crate::notification::is_address;
@@ -6,13 +6,14 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-/// Links at the top of a page.
+/// Maximum number of links in the page header.
 const LINKS: usize = 10;
-/// Sites that may frame a page.
+/// Maximum number of origins that may embed a page.
 const SITES: usize = 20;
-/// The address of a link, bytes.
+/// Maximum length of a link's URL.
 const URL_BYTES: usize = 2_000;
-/// The origin of a site, bytes. All of them must fit into the headers that a proxy takes.
+/// Maximum length of an embedding origin, chosen so that the full list fits within a proxy's header
+/// size limit.
 const SITE_BYTES: usize = 120;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,13 +32,15 @@ pub struct Appearance {
 pub struct PageLink {
     #[cfg_attr(feature = "openapi", schema(example = "Support", min_length = 1, max_length = 100))]
     pub title: String,
-    /// An `https`, `http`, `mailto` or `tel` URL. A host or a mail address gets its scheme.
+    /// An `https`, `http`, `mailto` or `tel` URL. The scheme is added automatically to a bare host
+    /// name or email address.
     #[cfg_attr(feature = "openapi", schema(example = "https://example.com/support"))]
     pub url: String,
 }
 
 impl Appearance {
-    /// Gives each value its stored form. Empty texts are removed, and wrong ones stay for `check`.
+    /// Converts each value to its canonical form. Blank values are removed, and invalid values are
+    /// kept for `validate` to report.
     pub fn normalised(self) -> Self {
         let given = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
         let link = |PageLink { title, url }| PageLink { title, url: link_url(&url).unwrap_or(url) };
@@ -61,6 +64,7 @@ impl Appearance {
         if self.colour.is_some() && self.colour().is_none() {
             problems.push(FieldProblem::new("colour", "must be a colour such as #0a7c5a"));
         }
+
         for (field, count, most) in
             [("links", self.links.len(), LINKS), ("embed_in", self.embed_in.len(), SITES)]
         {
@@ -68,6 +72,7 @@ impl Appearance {
                 problems.push(FieldProblem::new(field, format!("must be at most {most}")));
             }
         }
+
         for (place, link) in self.links.iter().enumerate().take(LINKS) {
             check_line(&format!("links[{place}].title"), &link.title, &mut problems);
             if link_url(&link.url).is_none() {
@@ -77,6 +82,7 @@ impl Appearance {
                 problems.push(FieldProblem::new(format!("links[{place}].url"), rule));
             }
         }
+
         for (place, text) in self.embed_in.iter().enumerate().take(SITES) {
             if site(text).is_none() {
                 let rule = "must be a site, such as https://example.com or https://*.example.com";
@@ -87,7 +93,8 @@ impl Appearance {
     }
 }
 
-/// The URL of a link that visitors may follow. No such URL runs a script.
+/// Normalises a link's URL, or returns `None` if it is invalid. Only schemes that can't run scripts
+/// are allowed.
 pub(super) fn link_url(text: &str) -> Option<String> {
     let text = text.trim();
     let start = text.split([':', '/']).next().unwrap_or_default();
@@ -96,12 +103,13 @@ pub(super) fn link_url(text: &str) -> Option<String> {
         _ if start.trim_matches('.').contains('.') => "https://",
         _ => "",
     };
+
     let url = Url::parse(&format!("{scheme}{text}")).ok()?;
     let is_safe = matches!(url.scheme(), "https" | "http" | "mailto" | "tel");
     (is_safe && url.as_str().len() <= URL_BYTES).then(|| url.into())
 }
 
-/// An origin as `frame-ancestors` takes it.
+/// Parses `text` into an origin suitable for the `frame-ancestors` directive.
 fn site(text: &str) -> Option<String> {
     let (scheme, rest) = text.trim().split_once("://").unwrap_or(("https", text.trim()));
     let (any, rest) = rest.strip_prefix("*.").map_or(("", rest), |rest| ("*.", rest));
@@ -109,6 +117,7 @@ fn site(text: &str) -> Option<String> {
     let (scheme, host) = (url.scheme(), url.host_str()?);
     let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
     let origin = format!("{scheme}://{any}{host}{port}");
+
     let is_plain = host.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'.');
     let is_one = !rest.contains(char::is_whitespace) && origin.len() <= SITE_BYTES;
     (matches!(scheme, "https" | "http") && is_plain && is_one).then_some(origin)

@@ -1,18 +1,18 @@
-//! The colour of a status page, and its shades that are readable as text.
+//! A status page's brand colour, and shades of it with enough contrast for text.
 
 use std::fmt;
 
-/// The least contrast of text, a little above the 4.5 of WCAG.
+/// Minimum contrast ratio for text, slightly above the 4.5 that WCAG requires.
 const CONTRAST: f64 = 4.6;
-/// Steps from a colour to black or white.
+/// Number of shades to try between a colour and black or white.
 const SHADES: u32 = 50;
 
-/// Red, green and blue.
+/// An RGB colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Colour(pub [u8; 3]);
 
 impl Colour {
-    /// Reads `#0a7c5a` or `#0a5`, also without `#`.
+    /// Parses a hex colour such as `#0a7c5a` or `#0a5`. The `#` is optional.
     pub fn read(text: &str) -> Option<Self> {
         let digits = text.trim().trim_start_matches('#').chars();
         let digits: Vec<u8> =
@@ -24,7 +24,7 @@ impl Colour {
         }
     }
 
-    /// The nearest shade that is readable on `ground`.
+    /// Returns the closest shade of this colour that is readable on `background`.
     pub fn readable_on(self, ground: Self) -> Self {
         let extreme: u8 = if ground.luminance() > 0.5 { 0 } else { 255 };
         let shade = |step: u32| {
@@ -43,7 +43,7 @@ impl Colour {
         ratio.max(ratio.recip())
     }
 
-    /// The relative luminance of WCAG 2.
+    /// Returns the relative luminance, as defined by WCAG 2.
     fn luminance(self) -> f64 {
         let [red, green, blue] = self.0.map(|value| match f64::from(value) / 255.0 {
             share if share <= 0.04045 => share / 12.92,

@@ -1,13 +1,14 @@
-//! The logo of a status page, as a `data:` URL.
+//! Encodes a status page's logo as a `data:` URL.
 //!
-//! It has no address at our origin and appears only as an image, where browsers run no script of an SVG.
+//! The logo is never served from our origin and is only displayed as an image, so browsers won't
+//! run scripts embedded in an SVG.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 
-/// The largest image, bytes.
+/// Maximum size of the logo image.
 pub const BYTES: usize = 64 * 1024;
 
-/// The URL of an image. The error is the rule that it breaks.
+/// Encodes `image` as a `data:` URL, or returns a validation message.
 pub fn url(image: &[u8]) -> Result<String, LogoError> {
     if image.len() > BYTES {
         return Err(LogoError::TooLarge);
@@ -23,14 +24,16 @@ pub fn url(image: &[u8]) -> Result<String, LogoError> {
     Ok(format!("data:image/{format};base64,{}", BASE64_STANDARD.encode(image)))
 }
 
-/// Reads Base64, with or without the beginning of a `data:` URL. The bytes decide the type.
+/// Parses a Base64 image, with or without a `data:` URL prefix. The media type is detected from the
+/// content.
 pub(super) fn read(text: &str) -> Result<String, LogoError> {
     let encoded = text.split_once(";base64,").map_or(text, |(_, encoded)| encoded);
     let image = BASE64_STANDARD.decode(encoded.split_whitespace().collect::<String>());
     url(&image.map_err(|_| LogoError::NotBase64)?)
 }
 
-/// Browsers show no SVG without its namespace.
+/// Returns `true` if `text` looks like an SVG. The namespace is required, because browsers won't
+/// display an SVG without it.
 fn is_svg(text: &str) -> bool {
     text.contains("<svg") && text.contains("http://www.w3.org/2000/svg")
 }

@@ -1,23 +1,26 @@
-//! The simple Markdown of posts: emphasis, code, lists, quotes and links.
+//! Renders the Markdown subset used in posts: emphasis, code, lists, quotes and links.
 //!
-//! HTML stays text, and an image becomes a link. So a post runs no script and loads nothing.
+//! HTML is shown as text and images become links, so a post can't run scripts or load external
+//! resources.
 
 use super::appearance::link_url;
 use linkify::LinkFinder;
 use pulldown_cmark::{Event, LinkType, Parser, Tag, TagEnd, TextMergeStream};
 
-/// All addresses of one text, bytes. A reference can repeat a long one many times.
+/// Maximum total length of the link URLs in one text. Reference-style links could otherwise repeat
+/// a long URL many times.
 const LINK_BYTES: usize = 16 * 1024;
 
-/// For the page, the feed and mails.
+/// Renders Markdown as HTML for the page, the feed and emails.
 pub fn html(text: &str) -> String {
     let mut html = String::new();
     pulldown_cmark::html::push_html(&mut html, events(text).into_iter());
-    // Most sites refuse to appear in the frame of an embedded page.
+    // Open links in the top-level window, because most sites won't load inside an embedded page's
+    // frame.
     html.replace("<a href=", "<a target=\"_top\" href=")
 }
 
-/// For the text of mails. The address of a link follows its words.
+/// Renders Markdown as plain text for emails, with each link's URL after its label.
 pub fn plain(text: &str) -> String {
     let (mut plain, mut link, mut lists) = (String::new(), None, Vec::new());
     for event in events(text) {
@@ -55,10 +58,10 @@ pub fn plain(text: &str) -> String {
     plain.trim_end().to_owned()
 }
 
-/// The parser's events, with only what a post may have.
+/// Parses `text`, replacing any elements that posts may not contain.
 fn events(text: &str) -> Vec<Event<'_>> {
     let (mut events, mut is_code, mut link_bytes) = (Vec::new(), false, 0);
-    // The address of each open link, unless only its words are shown.
+    // Stack of open links. `None` marks a link that is rendered as plain text.
     let mut links: Vec<Option<String>> = Vec::new();
     for event in TextMergeStream::new(Parser::new(text)) {
         match event {
@@ -76,7 +79,8 @@ fn events(text: &str) -> Vec<Event<'_>> {
                 }
                 events.push(Event::End(TagEnd::Link));
             }
-            // The page has its own order of headings.
+            // Render headings as bold paragraphs, so that they don't disrupt the page's heading
+            // structure.
             Event::Start(Tag::Heading { .. }) => {
                 events.extend([Tag::Paragraph, Tag::Strong].map(Event::Start))
             }

@@ -1,12 +1,13 @@
-//! Status pages: what customers see when something is wrong.
+//! Public status pages, which tell customers about outages and maintenance.
 //!
-//! A page has *parts*, alone or in groups, which customers know by name and read as components. A
-//! part stands for monitors, but their names never appear on the page. *Posts* are what people write
-//! there. They do not change with incidents.
+//! A page lists *components* (`parts` in the API), optionally in groups. Each component represents
+//! one or more monitors, whose names never appear on the page. *Posts* are written by users, and
+//! aren't updated by incidents.
 //!
-//! `page.rs` and `post.rs` have what people write, `standing.rs` what the page shows at one moment,
-//! `present.rs` the state of a part, `subscriber.rs` what subscribers get, and `places.rs` whose
-//! turn it is. The control plane's `pages/status` shows the page in each format.
+//! `page.rs` and `post.rs` define the user-edited content, `snapshot.rs` computes what the page
+//! shows at a given time, and `live_state.rs` determines a component's current state.
+//! `subscriber.rs` covers subscriber notifications, and `scheduling.rs` decides their delivery
+//! order. The control plane's `pages/status` module renders the page in each format.
 
 pub mod announcement;
 mod appearance;
@@ -41,7 +42,7 @@ pub use subscriber::{SubscriberKind, letter, reported_update};
 use crate::notification::suppression::line_problem;
 use hyperverge_protocol::problem::FieldProblem;
 
-/// A text on the page is one line.
+/// Validates that `text` is a single line within the title length limit.
 fn check_line(field: &str, text: &str, problems: &mut Vec<FieldProblem>) {
     problems.extend(line_problem(field, text, TITLE_CHARS));
 }

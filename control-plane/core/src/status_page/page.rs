@@ -10,31 +10,31 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-/// Groups of a page.
+/// Maximum number of component groups per page.
 pub const GROUPS: usize = 50;
-/// Parts of a page.
+/// Maximum number of components per page.
 pub const PARTS: usize = 200;
-/// Monitors of a part.
+/// Maximum number of monitors per component.
 pub const PART_MONITORS: usize = 50;
-/// Networks that can see a page.
+/// Maximum number of networks in a page's allowlist.
 pub const NETWORKS: usize = 50;
-/// Characters of a name or title.
+/// Maximum length of a name or title.
 pub const TITLE_CHARS: usize = 100;
 
-/// A status page.
+/// The configuration of a status page.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StatusPage {
-    /// The last part of its address.
+    /// The page's slug, used as the last segment of its URL.
     pub name: String,
     pub title: String,
-    /// Visitors can see it.
+    /// Whether the page is visible to visitors.
     pub published: bool,
-    /// A host name that shows only this page.
+    /// A custom domain that serves only this page.
     pub host: Option<String>,
-    /// The networks that can see it. Empty: everybody can.
+    /// The networks allowed to view the page. An empty list allows everyone.
     pub networks: Vec<Cidr>,
     pub password: Option<PagePassword>,
-    /// The parts without a group. They come first.
+    /// Components that belong to no group, which are displayed first.
     pub ungrouped: Vec<Part>,
     pub groups: Vec<Group>,
     pub appearance: Appearance,
@@ -42,23 +42,23 @@ pub struct StatusPage {
     pub maintenance: MaintenanceNotice,
 }
 
-/// Parts under one heading.
+/// Components displayed under a common heading.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
     pub name: String,
     pub parts: Vec<Part>,
 }
 
-/// A service that customers know by this name.
+/// A service listed on a status page under its customer-facing name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {
     pub name: String,
-    /// Names of monitors. It is disrupted when one of them is down.
+    /// Names of the component's monitors. The component is disrupted when any of them is down.
     pub monitors: Vec<String>,
     pub state: PartWord,
 }
 
-/// Whether the monitors decide the state of a part, or a person.
+/// Whether a component's state is derived from its monitors or set manually.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum PartWord {
     #[default]
@@ -67,7 +67,7 @@ pub enum PartWord {
     Disrupted,
 }
 words!(
-    /// The state of a part of a status page.
+    /// The state of a status page component. Use `automatic` to derive it from the component's monitors.
     PartWord,
     "state of a part",
     Automatic = "automatic",
@@ -84,7 +84,7 @@ impl StatusPage {
         self.ungrouped.iter_mut().chain(self.groups.iter_mut().flat_map(|group| &mut group.parts))
     }
 
-    /// Each part with its field in a request.
+    /// Returns each component with its field path in an API request.
     pub fn part_fields(&self) -> impl Iterator<Item = (String, &Part)> {
         let groups = self.groups.iter().enumerate();
         let groups = groups.map(|(place, group)| (format!("groups[{place}]."), &group.parts));
@@ -93,26 +93,28 @@ impl StatusPage {
         })
     }
 
-    /// The groups, after one without a name that has the other parts. Older versions read this form.
+    /// Returns the groups, preceded by an unnamed group for any ungrouped components. Older
+    /// versions expect this representation.
     pub fn sections(&self) -> Vec<Group> {
         let first = Group { name: String::new(), parts: self.ungrouped.clone() };
         let first = Some(first).filter(|first| !first.parts.is_empty());
         first.into_iter().chain(self.groups.iter().cloned()).collect()
     }
 
-    /// The reverse of [`Self::sections`].
+    /// Sets the groups and ungrouped components from the output of [`Self::sections`].
     pub fn with_sections(self, sections: Vec<Group>) -> Self {
         let (unnamed, groups): (Vec<_>, _) =
             sections.into_iter().partition(|it| it.name.is_empty());
         Self { ungrouped: unnamed.into_iter().flat_map(|it| it.parts).collect(), groups, ..self }
     }
 
-    /// The names of the monitors of all its parts.
+    /// Returns the names of the monitors in all components.
     pub fn monitors(&self) -> BTreeSet<String> {
         self.parts().flat_map(|part| part.monitors.iter().cloned()).collect()
     }
 
-    /// Its address for visitors. Other formats and the subscriptions are below this address.
+    /// Returns the page's public URL, which is also the base URL for its other formats and
+    /// subscriptions.
     pub fn url(&self, public_url: &str) -> String {
         let (public_url, name) = (public_url.trim_end_matches('/'), &self.name);
         match &self.host {
@@ -124,13 +126,14 @@ impl StatusPage {
         }
     }
 
-    /// Whether a visitor with this address can see it, if the address is known.
+    /// Returns `true` if a visitor with this IP address may view the page. An unknown address is
+    /// only allowed if the page is unrestricted.
     pub fn admits(&self, visitor: Option<IpAddr>) -> bool {
         let is_in = |visitor| self.networks.iter().any(|network| network.contains(visitor));
         self.networks.is_empty() || visitor.is_some_and(is_in)
     }
 
-    /// Every rule that it breaks.
+    /// Returns all validation errors.
     pub fn check(&self) -> Vec<FieldProblem> {
         let mut problems = self.appearance.check();
         check_line("title", &self.title, &mut problems);
@@ -138,6 +141,7 @@ impl StatusPage {
             let rule = "must be a host name, such as status.example.com";
             problems.push(FieldProblem::new("host", rule));
         }
+
         if self.networks.len() > NETWORKS {
             problems.push(FieldProblem::new("networks", format!("must be at most {NETWORKS}")));
         }
@@ -149,9 +153,11 @@ impl StatusPage {
             problems
                 .push(FieldProblem::new(field, format!("must have at most {PARTS} components")));
         }
+
         for (place, group) in self.groups.iter().enumerate() {
             check_line(&format!("groups[{place}].name"), &group.name, &mut problems);
         }
+
         let mut names = BTreeSet::new();
         for (at, part) in self.part_fields() {
             check_line(&format!("{at}.name"), &part.name, &mut problems);
@@ -164,12 +170,13 @@ impl StatusPage {
                 problems.push(FieldProblem::new(format!("{at}.monitors"), rule));
             }
         }
+
         response_times::check(&self.response_times, &mut problems);
         problems
     }
 }
 
-/// A name with a dot, in ASCII.
+/// Returns `true` if `host` is an ASCII domain name containing at least one dot.
 fn is_host(host: &str) -> bool {
     let is_label = |label: &str| {
         (1..=63).contains(&label.len())

@@ -1,20 +1,21 @@
-//! The password of a page, and what a request does with it.
+//! Status page passwords, and how API requests change them.
 
 use crate::secrets::MARKER;
 use crate::time::Timestamp;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
-/// What is stored of a password.
+/// The stored form of a status page's password.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PagePassword {
-    /// In the PHC format. Its salt makes it differ for each page and each change.
+    /// The password hash in PHC format. It is salted, so it differs for every page and every
+    /// change.
     pub hash: String,
-    /// ms.
+    /// When the password was set.
     pub set_at: Timestamp,
 }
 
-/// What a request wants.
+/// The change that a request makes to a page's password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PasswordChange {
     Keep,
@@ -23,14 +24,16 @@ pub enum PasswordChange {
 }
 
 impl PasswordChange {
-    /// Only `remove` removes a password, so that an empty variable in a file opens no page.
+    /// Interprets a request's password fields. Removal must be explicit, so that an empty variable
+    /// in a configuration file can't make a page public.
     pub fn of(text: Option<&str>, remove: bool, is_protected: bool) -> Result<Self, FieldProblem> {
         match (text, remove) {
             (None | Some(MARKER), true) => Ok(Self::Remove),
             (Some(_), true) => {
                 Err(FieldProblem::new("password", "cannot be used together with `remove_password`"))
             }
-            // The copy of a protected page must not be open.
+            // Reject the redaction marker here, so that a copy of a protected page isn't created
+            // without a password.
             (Some(MARKER), false) if !is_protected => Err(FieldProblem::new(
                 "password",
                 "must be the password itself; this page has none yet",

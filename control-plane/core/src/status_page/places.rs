@@ -1,18 +1,19 @@
-//! Shares the concurrent attempts to subscribers among pages and organisations.
+//! Shares the concurrency limit for subscriber deliveries fairly between pages and organisations.
 //!
-//! A subscriber that hangs keeps its place until the timeout. So busy pages get only some of the
-//! places, and the rest stays free for the first attempt of another page or organisation.
+//! An unresponsive subscriber occupies a slot until the attempt times out. Busy pages may therefore
+//! use only some of the slots, and the rest are reserved for the first attempt from another page or
+//! organisation.
 
 use crate::ids::{OrganisationId, StatusPageId};
 
-/// A status page, with its organisation.
+/// Identifies a status page and its organisation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PageKey {
     pub organisation_id: OrganisationId,
     pub page_id: StatusPageId,
 }
 
-/// Limits of concurrent attempts.
+/// Limits on the number of concurrent delivery attempts.
 #[derive(Debug, Clone, Copy)]
 pub struct Places {
     pub page: usize,
@@ -21,7 +22,8 @@ pub struct Places {
 }
 
 impl Places {
-    /// How many attempts `page` may start. `running` has the page of each attempt under way.
+    /// Returns the number of attempts that `page` may start. `in_flight` yields the page of each
+    /// attempt in progress.
     pub fn free(self, page: PageKey, running: impl Iterator<Item = PageKey>) -> usize {
         let (mut own, mut organisation, mut total) = (0, 0, 0);
         for other in running {
@@ -29,6 +31,7 @@ impl Places {
             organisation += usize::from(other.organisation_id == page.organisation_id);
             total += 1;
         }
+
         let fits = |more: &usize| {
             let (for_organisation, for_all) = match (own + more, organisation + more) {
                 (_, 0) => (self.organisation, self.total),
@@ -54,7 +57,7 @@ mod tests {
         }
     }
 
-    /// The attempts under way when every subscriber of these pages hangs.
+    /// Returns the in-flight attempts when every subscriber of the given pages is unresponsive.
     fn hanging(organisations: u128, pages: u128) -> Vec<PageKey> {
         let mut running = Vec::new();
         for one in (0..organisations).flat_map(|of| (0..pages).map(move |it| page(of, it))) {

@@ -1,4 +1,4 @@
-//! What people write on a page: about an incident, or about planned work.
+//! Status page posts, which users write about incidents and scheduled maintenance.
 
 use super::check_line;
 use crate::ids::StatusPostId;
@@ -7,25 +7,25 @@ use crate::words::words;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
-/// Updates of a post.
+/// Maximum number of updates per post.
 pub const UPDATES: usize = 200;
-/// Characters of an update.
+/// Maximum length of an update's text.
 pub const UPDATE_CHARS: usize = 4_000;
 
-/// A post.
+/// An announcement of an incident or of scheduled maintenance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Post {
     pub id: StatusPostId,
     pub kind: PostKind,
     pub title: String,
-    /// Names of the parts that it is about.
+    /// Names of the affected components.
     pub parts: Vec<String>,
     pub starts_at: Timestamp,
-    /// Planned work has an end from the start. An incident has one when it is over.
+    /// The end time. Always set for maintenance, and set for an incident once it is resolved.
     pub ends_at: Option<Timestamp>,
-    /// In order.
+    /// The post's updates, oldest first.
     pub updates: Vec<Update>,
-    /// It announces an occurrence of a repeating maintenance window.
+    /// Whether the post announces an occurrence of a recurring maintenance window.
     pub from_window: bool,
 }
 
@@ -35,26 +35,27 @@ pub enum PostKind {
     Maintenance,
 }
 words!(
-    /// What a post is about.
+    /// Whether a post is about an incident or scheduled maintenance.
     PostKind,
     "kind of post",
     Incident = "incident",
     Maintenance = "maintenance"
 );
 
-/// What somebody wrote at one moment.
+/// A timestamped status update on a post.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Update {
-    /// ms.
+    /// When the update was posted.
     pub at: Timestamp,
     pub state: PostState,
     pub text: String,
-    /// With `over`: the work does not take place. It is no state, because older clients know all states.
+    /// Whether the maintenance was cancelled. Only valid with the `Resolved` state. This is a flag
+    /// rather than a state, because older clients expect a fixed set of states.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cancelled: bool,
 }
 
-/// The progress of an incident or of planned work.
+/// The progress of an incident or of scheduled maintenance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PostState {
     Planned,
@@ -65,7 +66,7 @@ pub enum PostState {
     Over,
 }
 words!(
-    /// The state of an incident or of planned work.
+    /// The state of an incident or of scheduled maintenance.
     PostState,
     "state of a post",
     Planned = "planned",
@@ -98,7 +99,7 @@ impl PostState {
 }
 
 impl Post {
-    /// Marks planned work as cancelled if it was over before it began.
+    /// Marks maintenance as cancelled if it was resolved before it started.
     pub fn normalised(mut self) -> Self {
         let (began_at, is_work) = (self.began_at(), self.kind == PostKind::Maintenance);
         for update in &mut self.updates {
@@ -111,31 +112,31 @@ impl Post {
         self.updates.iter().any(|update| update.cancelled)
     }
 
-    /// When it began, ms. Work can begin earlier than planned.
+    /// Returns the actual start time, which for maintenance may be earlier than scheduled.
     pub fn began_at(&self) -> Timestamp {
         let early = self.updates.iter().filter(|update| update.state == PostState::UnderWay);
         early.map(|update| update.at).fold(self.starts_at, Timestamp::min)
     }
 
-    /// When it was over, ms.
+    /// Returns when the incident or maintenance ended, or `None` if it hasn't ended by `now`.
     pub fn over_at(&self, now: Timestamp) -> Option<Timestamp> {
         let said = self.updates.iter().find(|update| update.state == PostState::Over);
         let planned = self.ends_at.filter(|at| self.kind == PostKind::Maintenance && *at <= now);
         said.map(|update| update.at).into_iter().chain(planned).min()
     }
 
-    /// Whether the incident or the work is under way at `now`.
+    /// Returns `true` if the incident or maintenance is in progress at `now`.
     pub fn is_under_way(&self, now: Timestamp) -> bool {
         let is_early = self.updates.iter().any(|update| update.state == PostState::UnderWay);
         self.over_at(now).is_none() && (self.starts_at <= now || is_early)
     }
 
-    /// When somebody changed it last, ms.
+    /// Returns when the post was last updated.
     pub fn changed_at(&self) -> Timestamp {
         self.updates.last().map_or(self.starts_at, |update| update.at)
     }
 
-    /// Every rule that it breaks.
+    /// Returns all validation errors.
     pub fn check(&self) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         check_line("title", &self.title, &mut problems);
@@ -148,6 +149,7 @@ impl Post {
             }
             _ => {}
         }
+
         if self.updates.len() > UPDATES {
             problems.push(FieldProblem::new("updates", format!("must be at most {UPDATES}")));
         }
@@ -159,12 +161,12 @@ impl Post {
 }
 
 impl Update {
-    /// What visitors read as its state.
+    /// Returns the state label shown to visitors.
     pub fn label(&self) -> &'static str {
         if self.cancelled { "Cancelled" } else { self.state.label() }
     }
 
-    /// Every rule that it breaks in a post of this kind.
+    /// Returns all validation errors for an update on a post of the given `kind`.
     pub fn check(&self, at: &str, kind: PostKind) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if !self.state.fits(kind) {
@@ -178,6 +180,7 @@ impl Update {
             let rule = "is only for planned work, with the state over";
             problems.push(FieldProblem::new(format!("{at}cancelled"), rule));
         }
+
         let is_text = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t');
         let length = self.text.chars().count();
         if self.text.trim().is_empty() || length > UPDATE_CHARS || !self.text.chars().all(is_text) {

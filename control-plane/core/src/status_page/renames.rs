@@ -1,10 +1,14 @@
-//! Finds the parts that an edit of a page has renamed. Parts have no ids, and posts name them.
+//! Detects which components were renamed by a page edit. Components have no IDs, so posts refer to
+//! them by name.
 
 use super::{Part, StatusPage};
 use std::collections::BTreeMap;
 
-/// The new name of each renamed part, by its old name. A new part succeeds one that is gone if they
-/// share a monitor, or else if it has its place. In doubt a post stays, so that no part turns green.
+/// Maps the old name of each renamed component to its new name.
+///
+/// An added component replaces a removed component if they share a monitor or, failing that, have
+/// the same position. Ambiguous cases count as renames, so that a component doesn't lose its posts
+/// and appear healthy.
 pub fn renamed_parts<'a>(
     before: &'a StatusPage,
     after: &'a StatusPage,
@@ -16,6 +20,7 @@ pub fn renamed_parts<'a>(
         |(_, old), (_, new)| old.monitors.iter().any(|name| new.monitors.contains(name)),
         |(old, _), (new, _)| old == new,
     ];
+
     for is_same in rules {
         gone.retain(|old| {
             let Some(found) = added.iter().position(|new| is_same(*old, *new)) else { return true };

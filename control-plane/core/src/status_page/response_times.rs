@@ -1,4 +1,5 @@
-//! The response times that a page shows. Regions appear only by the labels that the owner gives.
+//! The response times shown on a status page. Regions are identified only by labels that the page's
+//! owner chooses.
 
 use super::check_line;
 use crate::time::Micros;
@@ -7,38 +8,38 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Regions whose response times a page shows.
+/// Maximum number of regions for which a page shows response times.
 const REGIONS: usize = 8;
-/// Parts whose response times a page shows.
+/// Maximum number of components for which a page shows response times.
 pub const TIMED_PARTS: usize = 20;
 
-/// A region whose response times a status page shows.
+/// A region whose response times are shown on a status page.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = StatusPageRegion))]
 #[serde(deny_unknown_fields)]
 pub struct PublicRegion {
-    /// The name of the region. Visitors never see it.
+    /// The name of the region, which is never shown to visitors.
     #[serde(deserialize_with = "slugs")]
     #[cfg_attr(feature = "openapi", schema(example = "eu-west"))]
     pub region: String,
-    /// What visitors read.
+    /// The label shown to visitors instead of the region's name.
     #[cfg_attr(feature = "openapi", schema(example = "Europe", min_length = 1, max_length = 100))]
     pub label: String,
 }
 
-/// The regions of each part, by the part's name.
+/// Per-region response times, keyed by component name.
 pub type ResponseTimes = BTreeMap<String, Vec<RegionTimes>>;
 
-/// The last 24 hours of one part in one region.
+/// A component's response times in one region over the last 24 hours.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegionTimes {
     pub label: String,
-    /// The median duration of the successful checks in each half hour, µs.
+    /// Median response time of the successful checks in each half hour, in microseconds.
     pub half_hours: Vec<Option<Micros>>,
 }
 
 impl RegionTimes {
-    /// The median of the half hours, µs.
+    /// Returns the median of the half-hourly values, in microseconds.
     pub fn median(&self) -> Option<Micros> {
         let mut known: Vec<Micros> = self.half_hours.iter().flatten().copied().collect();
         known.sort_unstable();

@@ -1,4 +1,4 @@
-//! Decides what a page shows at one moment.
+//! Computes the content of a status page at a point in time.
 
 use super::present::part_state;
 use super::{MonitorFacts, PartWord, Post, PostKind, StatusPage};
@@ -8,11 +8,11 @@ use crate::words::words;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Days that a page shows, today included.
+/// Number of days of history that a page shows, including today.
 pub const DAYS: i64 = 90;
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// The state of a part.
+/// The displayed state of a component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PartState {
     Up,
@@ -32,7 +32,7 @@ words!(
 );
 
 impl PartState {
-    /// What visitors read.
+    /// Returns the label shown to visitors.
     pub fn label(self) -> &'static str {
         match self {
             Self::Up => "Up",
@@ -44,12 +44,12 @@ impl PartState {
     }
 }
 
-/// A UTC day, as shares of its known time.
+/// A component's availability on one UTC day, as fractions of the time with data.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Day {
-    /// Its beginning, ms.
+    /// The start of the day.
     pub begins_at: Timestamp,
-    /// There is no data.
+    /// Whether the day has no data.
     pub is_unknown: bool,
     pub down: f64,
     pub degraded: f64,
@@ -59,34 +59,35 @@ pub struct Day {
 pub struct PartStanding {
     pub name: String,
     pub state: PartState,
-    /// The share of the known time in which it was not down.
+    /// Fraction of the time with data during which the component was not down.
     pub uptime: Option<f64>,
-    /// The same without its corrections.
+    /// The uptime before manual corrections are applied.
     pub measured_uptime: Option<f64>,
     pub corrections: Vec<ManualCorrection>,
     pub days: Vec<Day>,
 }
 
-/// Everything that a page shows.
+/// The content of a status page at one point in time.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Standing {
     pub title: String,
     pub state: PartState,
-    /// A sentence that sums up the page.
+    /// One-sentence summary of the overall status.
     pub headline: String,
-    /// The parts without a group have one with an empty name.
+    /// Group names and their components. Ungrouped components are listed under an empty name.
     pub groups: Vec<(String, Vec<PartStanding>)>,
     pub under_way: Vec<Post>,
-    /// Cancelled work stays here until its time has passed.
+    /// Upcoming posts. Cancelled maintenance remains here until its scheduled end.
     pub planned: Vec<Post>,
-    /// The newest first.
+    /// Finished posts, most recent first.
     pub past: Vec<Post>,
-    /// ms.
+    /// When the snapshot was computed.
     pub at: Timestamp,
 }
 
 impl Standing {
-    /// The posts that name a part, each with the days of the bar that it touches.
+    /// Returns the posts that affect `component`, each with the range of days that it covers in the
+    /// uptime bar.
     pub fn posts_of<'a>(
         &'a self,
         part: &'a PartStanding,
@@ -103,7 +104,8 @@ impl Standing {
     }
 }
 
-/// What the page shows at `now`. `monitors` are by name, and a missing one is lost.
+/// Computes the page's content at `now`. `monitors` is keyed by name, and any monitor not in it is
+/// treated as nonexistent.
 pub fn standing(
     page: &StatusPage,
     monitors: &BTreeMap<String, MonitorFacts>,
@@ -117,12 +119,14 @@ pub fn standing(
     });
     past.sort_by_key(|post| std::cmp::Reverse(post.starts_at));
     planned.sort_by_key(|post| post.starts_at);
-    let part = |part: &super::Part| {
+    let component_status = |part: &super::Part| {
         let all: Vec<&MonitorFacts> =
             part.monitors.iter().filter_map(|name| monitors.get(name)).collect();
         let seen: Vec<&MonitorFacts> = all.iter().copied().filter(|one| !one.is_deleted).collect();
         let has_lost = seen.len() < part.monitors.len();
-        // A window counts through the monitors that it covers, so that it hides no outage of another.
+
+        // Ignore posts generated from maintenance windows. A window applies only to the monitors it
+        // covers, so that it can't hide another monitor's outage.
         let is_in = |kind| {
             let mut written = under_way.iter().filter(|post| !post.from_window);
             written.any(|post| post.kind == kind && post.parts.contains(&part.name))
@@ -134,6 +138,7 @@ pub fn standing(
             PartWord::Automatic if is_in(PostKind::Maintenance) => PartState::Maintenance,
             PartWord::Automatic => part_state(&seen, has_lost, now),
         };
+
         let [corrected, measured] =
             [MonitorPast::corrected, MonitorPast::measured].map(|timeline| {
                 Timeline::worst(&Vec::from_iter(all.iter().map(|it| timeline(&it.past))))
@@ -141,6 +146,7 @@ pub fn standing(
         let time = |range| corrected.spent(range);
         let first = now.floor(DAY_MS) - (DAYS - 1) * DAY_MS;
         let days = (0..DAYS).map(|day| first + day * DAY_MS);
+
         PartStanding {
             name: part.name.clone(),
             state,
@@ -150,9 +156,10 @@ pub fn standing(
             days: days.map(|at| day(at, time(at..(at + DAY_MS).min(now)))).collect(),
         }
     };
-    let parts = |group: &super::Group| group.parts.iter().map(part).collect();
+    let group_statuses = |group: &super::Group| group.parts.iter().map(component_status).collect();
     let groups: Vec<(String, Vec<PartStanding>)> =
-        page.sections().iter().map(|group| (group.name.clone(), parts(group))).collect();
+        page.sections().iter().map(|group| (group.name.clone(), group_statuses(group))).collect();
+
     let (state, headline) = headline(&groups, &under_way);
     Standing {
         title: page.title.clone(),
@@ -166,10 +173,14 @@ pub fn standing(
     }
 }
 
-/// The corrections of these monitors that end after `since`, each once and in order.
+/// Returns the monitors' corrections that end after `since`, deduplicated and sorted by start time.
 fn corrections(monitors: &[&MonitorFacts], since: Timestamp) -> Vec<ManualCorrection> {
-    let all = monitors.iter().flat_map(|it| &it.past.corrections).filter(|it| it.time.end > since);
-    let sorted: BTreeMap<_, _> = all.map(|it| ((it.time.start, it.id), it)).collect();
+    let recent = monitors
+        .iter()
+        .flat_map(|monitor| &monitor.past.corrections)
+        .filter(|correction| correction.time.end > since);
+    let sorted: BTreeMap<_, _> =
+        recent.map(|correction| ((correction.time.start, correction.id), correction)).collect();
     sorted.into_values().cloned().collect()
 }
 
@@ -202,7 +213,8 @@ fn headline(groups: &[(String, Vec<PartStanding>)], under_way: &[Post]) -> (Part
             Some((state, format!("{} of {} components are {state}", some.len(), parts().count())))
         }
     };
-    // An incident may be about something that has no part.
+
+    // An incident post counts even if it isn't linked to any component.
     let incident = under_way.iter().find(|post| post.kind == PostKind::Incident);
     let incident = incident.map(|post| (PartState::Disrupted, post.title.clone()));
     let trouble = sentence(PartState::Disrupted).or(incident).or(sentence(PartState::Degraded));
@@ -216,7 +228,7 @@ fn headline(groups: &[(String, Vec<PartStanding>)], under_way: &[Post]) -> (Part
     })
 }
 
-/// The headline if nothing is disrupted and no work is under way.
+/// Returns the state and headline when nothing is disrupted or under maintenance.
 fn without_trouble(parts: &[&PartStanding]) -> (PartState, String) {
     let unknown = parts.iter().filter(|part| part.state == PartState::Unknown);
     let names = match unknown.map(|part| part.name.as_str()).collect::<Vec<_>>().as_slice() {
@@ -344,17 +356,22 @@ mod tests {
     fn the_word_of_a_person_wins() {
         let down = || facts(Verdict::Down, NOW - DAY_MS);
         assert_eq!(now(&page(PartWord::Up), down(), Vec::new()).state, PartState::Up);
+
         let up = || facts(Verdict::Up, NOW - DAY_MS);
         let said = now(&page(PartWord::Disrupted), up(), Vec::new());
         assert_eq!(said.headline, "Shop is disrupted");
+
         let page = page(PartWord::Automatic);
         let incident = post(PostKind::Incident, &["Shop", "Mail"], PostState::Looking);
         assert_eq!(now(&page, up(), vec![incident]).headline, "Shop and Mail are disrupted");
+
         let over = post(PostKind::Incident, &["Shop"], PostState::Over);
         let standing = now(&page, up(), vec![over]);
         assert_eq!((standing.state, standing.past.len()), (PartState::Up, 1));
+
         let elsewhere = post(PostKind::Incident, &[], PostState::Found);
         assert_eq!(now(&page, up(), vec![elsewhere]).headline, "Payments fail");
+
         let work = post(PostKind::Maintenance, &["Mail"], PostState::Planned);
         let standing = now(&page, up(), vec![work]);
         assert_eq!(standing.headline, "Mail: planned work is under way");

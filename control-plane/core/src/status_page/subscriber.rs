@@ -1,4 +1,4 @@
-//! Subscribers to posts, and what they get.
+//! Status page subscribers and the messages sent to them.
 
 use super::{Post, PostKind, StatusPage, Update, markdown};
 use crate::notification::{Fact, Message, check_webhook_url, is_address};
@@ -6,10 +6,10 @@ use crate::time::Timestamp;
 use crate::time_text::utc;
 use crate::words::words;
 
-/// Characters of an address.
+/// Maximum length of a subscriber's webhook URL.
 const ADDRESS_CHARS: usize = 1_000;
 
-/// How a subscriber gets posts.
+/// How posts are delivered to a subscriber.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SubscriberKind {
     Email,
@@ -18,7 +18,7 @@ pub enum SubscriberKind {
 words!(SubscriberKind, "kind of subscriber", Email = "email", Webhook = "webhook");
 
 impl SubscriberKind {
-    /// Reads what a visitor typed: a mail address, or the URL of a webhook. `None` if it is
+    /// Parses a visitor's input as an email address or a webhook URL. Returns `None` if it is
     /// neither.
     pub fn read(text: &str) -> Option<(Self, String)> {
         let text = text.trim();
@@ -31,12 +31,12 @@ impl SubscriberKind {
     }
 }
 
-/// The update that was made at `said_at`, or the newest.
+/// Returns the update posted at `posted_at`, falling back to the latest update.
 pub fn reported_update(post: &Post, said_at: Timestamp) -> Option<&Update> {
     post.updates.iter().find(|update| update.at == said_at).or(post.updates.last())
 }
 
-/// A post as a mail, without the reader's personal links.
+/// Builds the email for a post, without the recipient-specific links.
 pub fn letter(page: &StatusPage, post: &Post, said_at: Timestamp, public_url: &str) -> Message {
     let update = reported_update(post, said_at);
     let state = match (update, post.kind) {
@@ -44,6 +44,7 @@ pub fn letter(page: &StatusPage, post: &Post, said_at: Timestamp, public_url: &s
         (None, PostKind::Incident) => "Incident",
         (None, PostKind::Maintenance) => "Planned",
     };
+
     let mut facts = Vec::new();
     if !post.parts.is_empty() {
         facts.push(Fact { label: "Affects", text: post.parts.join(", ") });
@@ -57,6 +58,7 @@ pub fn letter(page: &StatusPage, post: &Post, said_at: Timestamp, public_url: &s
         }
         _ => Fact { label: "Since", text: begin },
     });
+
     Message {
         headline: format!("{}: {}. {state}", page.title, post.title),
         lead: format!("{}. {state}.", post.title),

@@ -1,6 +1,7 @@
-//! Route traces: what an agent's answer means, and which traces an incident needs.
+//! Interprets traceroute results from agents, and decides which traceroutes an incident needs.
 //!
-//! Routers limit their answers, and many give none. So a hop without an answer is never called loss.
+//! Routers rate-limit their replies and many never reply, so a silent hop is never reported as
+//! packet loss.
 
 mod plan;
 
@@ -11,11 +12,11 @@ use hyperverge_protocol::wire::{self, TraceAnswer, TraceEnd};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// How a trace ended.
+/// The outcome of a traceroute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PathEnd {
-    /// The agent has not answered yet.
+    /// The agent hasn't responded yet.
     Pending,
     Connected,
     Refused,
@@ -24,22 +25,22 @@ pub enum PathEnd {
     NotTraced,
 }
 
-/// A step on the route.
+/// One hop in a traceroute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Hop {
-    /// `None` if it did not answer, or if the agent's host hides it.
+    /// The hop's address, or `None` if it didn't reply or the agent's host hides it.
     pub address: Option<IpAddr>,
-    /// `None` if it did not answer.
+    /// The round-trip time in microseconds, or `None` if the hop didn't reply.
     pub round_trip_us: Option<u64>,
 }
 
-/// The route from an agent to an address.
+/// The network route from an agent to an address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Path {
-    /// The nearest first.
+    /// The hops, starting with the one nearest to the agent.
     pub hops: Vec<Hop>,
     pub end: PathEnd,
-    /// Why it was not traced.
+    /// The reason that no traceroute was run, if the outcome is `NotTraced`.
     message: String,
 }
 
@@ -52,7 +53,8 @@ impl Path {
         Self { hops: Vec::new(), end: PathEnd::NotTraced, message: why.to_owned() }
     }
 
-    /// Reads an agent's answer, and leaves out what exceeds the limits or is no address.
+    /// Converts an agent's response, truncating it to the size limits and dropping invalid
+    /// addresses.
     pub fn from_wire(answer: &TraceAnswer) -> Self {
         let end = match answer.end() {
             TraceEnd::Connected => PathEnd::Connected,
@@ -65,6 +67,7 @@ impl Path {
                 return Self::not_traced(&message[..message.floor_char_boundary(MESSAGE_BYTES)]);
             }
         };
+
         let hop = |hop: &wire::Hop| Hop {
             address: hop.address.parse().ok(),
             round_trip_us: hop.round_trip_us,
@@ -73,7 +76,7 @@ impl Path {
         Self { hops, end, message: String::new() }
     }
 
-    /// The form in which it is stored.
+    /// Converts the path to the protobuf message that is used for storage.
     pub fn to_wire(&self) -> TraceAnswer {
         let end = match self.end {
             PathEnd::Connected => TraceEnd::Connected,
@@ -82,6 +85,7 @@ impl Path {
             PathEnd::NoAnswer => TraceEnd::NoAnswer,
             PathEnd::Pending | PathEnd::NotTraced => TraceEnd::NotTraced,
         };
+
         let hop = |hop: &Hop| wire::Hop {
             address: hop.address.map(|address| address.to_string()).unwrap_or_default(),
             round_trip_us: hop.round_trip_us,
@@ -90,8 +94,8 @@ impl Path {
         TraceAnswer { hops, end: end.into(), message, ..TraceAnswer::default() }
     }
 
-    /// The last hop that answered and is not the target, with its number from 1. `None` if the
-    /// trace connected.
+    /// Returns the last router that replied, excluding the target, with its 1-based hop number.
+    /// Returns `None` if the traceroute connected.
     pub fn last_router(&self) -> Option<(usize, Hop)> {
         let routers = match self.end {
             PathEnd::NoAnswer | PathEnd::Unreachable => &self.hops[..],
@@ -102,13 +106,14 @@ impl Path {
         Some((index + 1, routers[index]))
     }
 
-    /// The result in words, without a full stop.
+    /// Describes the result for users, without a trailing full stop.
     pub fn summary(&self) -> String {
         let router = self.last_router().map(|(number, hop)| match hop.address {
             Some(address) => format!("{address} (hop {number})"),
             None => format!("hop {number} (address hidden)"),
         });
         let hops = self.hops.len();
+
         match (self.end, router) {
             (PathEnd::Pending, _) => "The agent has not answered yet".to_owned(),
             (PathEnd::NotTraced, _) => format!("Not traced: {}", self.message),

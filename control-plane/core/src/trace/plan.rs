@@ -1,16 +1,18 @@
-//! Decides when a region traces. Routers answer only a few traces in a row, so each is used well.
+//! Decides when a region runs a traceroute. Routers only reply to a few in quick succession, so
+//! traceroutes are used sparingly.
 
 use super::PathEnd;
 use hyperverge_protocol::monitor::{DnsTransport, HttpVersion, Kind, MonitorSpec};
 
-/// The reasons of checks that could not connect.
+/// Failure reasons that mean a check couldn't connect.
 pub const CONNECT_FAILURES: [&str; 5] =
     ["connect_error", "connect_refused", "connect_reset", "connect_unreachable", "timeout_connect"];
 
-/// Traces of one region in one incident. A name may have another address at each check.
+/// Maximum number of traceroutes per region and incident. A limit is needed because a host name may
+/// resolve to a new address on every check.
 const REGION_TRACES: usize = 4;
 
-/// A trace that a region has for an incident.
+/// A traceroute that was already requested from a region for an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KnownTrace<'a> {
     pub address: &'a str,
@@ -21,7 +23,8 @@ pub fn is_connect_failure(reason: Option<&str>) -> bool {
     reason.is_some_and(|reason| CONNECT_FAILURES.contains(&reason))
 }
 
-/// Whether the checks connect to the target by TCP, so that a trace goes the same way.
+/// Returns `true` if the monitor connects over TCP, so that a traceroute takes the same route as
+/// its checks.
 pub fn is_by_tcp(spec: &MonitorSpec) -> bool {
     match spec.kind {
         Kind::Icmp | Kind::Ntp | Kind::Udp | Kind::Domain | Kind::Heartbeat => false,
@@ -30,12 +33,13 @@ pub fn is_by_tcp(spec: &MonitorSpec) -> bool {
     }
 }
 
-/// Whether a region with these traces needs one of `address`, which its newest check used.
+/// Returns `true` if a region should trace `address`, which its latest check used, given its
+/// `existing` traceroutes.
 ///
-/// | the region | traces |
+/// | Region | Traceroutes |
 /// |---|---|
-/// | connects | once, for comparison |
-/// | cannot connect | each address once, and again if the first trace still connected |
+/// | Can connect | One, for comparison |
+/// | Can't connect | One per address, and a second if the first still connected |
 pub fn is_needed(known: &[KnownTrace<'_>], address: &str, is_failing: bool) -> bool {
     if !is_failing {
         return known.is_empty();
@@ -44,8 +48,8 @@ pub fn is_needed(known: &[KnownTrace<'_>], address: &str, is_failing: bool) -> b
     known.len() < REGION_TRACES && matches!(ends[..], [] | [PathEnd::Connected])
 }
 
-/// Whether a recent trace of the same agent and address can stand for a new one. It must not
-/// contradict the check, or it was made before the change.
+/// Returns `true` if a recent traceroute from the same agent to the same address can be reused. A
+/// traceroute that contradicts the check must predate the change in reachability.
 pub fn serves(end: PathEnd, is_failing: bool) -> bool {
     match end {
         PathEnd::Pending | PathEnd::NotTraced => true,

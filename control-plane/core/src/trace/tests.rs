@@ -1,10 +1,11 @@
-//! The words for a path, and when a region traces.
+//! Tests for traceroute summaries and scheduling.
 
 use super::*;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 
-/// `*` does not answer, and `?` is hidden.
+/// Builds a path from space-separated hops, where `*` is a hop that didn't reply and `?` is a
+/// hidden address.
 fn path(hops: &str, end: TraceEnd) -> Path {
     let hop =
         |word: &str| wire::Hop { address: word.into(), round_trip_us: (word != "*").then_some(9) };

@@ -1,15 +1,17 @@
-//! Moves a monitor to another deployment of its service, such as a canary.
+//! Retargets a monitor at another deployment of its service, such as a canary.
 
 use hyperverge_protocol::egress::{UrlPrefix, parse_url};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
-/// Returns false, and changes nothing, if no request of the monitor can move to `base`.
+/// Rewrites the monitor's requests to use `base`. Returns `false`, leaving `spec` unchanged, if no
+/// request can be rewritten.
 pub fn move_monitor(spec: &mut MonitorSpec, base: &UrlPrefix) -> bool {
     let prefix = match spec.kind {
         Kind::Http | Kind::Flow => base.to_string(),
         Kind::Websocket => base.to_string().replacen("http", "ws", 1),
         _ => return false,
     };
+
     let moved = |url: &str| format!("{prefix}{}", split(url).1);
     let before = spec.target.clone();
     let is_at_target = |url: &str| service(url) == service(&before);
@@ -17,6 +19,7 @@ pub fn move_monitor(spec: &mut MonitorSpec, base: &UrlPrefix) -> bool {
     if spec.kind == Kind::Flow && !urls.any(|url| is_at_target(&url)) {
         return false;
     }
+
     spec.target = moved(&before);
     for step in &mut spec.flow.steps {
         match &mut step.url {
@@ -25,7 +28,9 @@ pub fn move_monitor(spec: &mut MonitorSpec, base: &UrlPrefix) -> bool {
             None => step.path.insert_str(0, base.path()),
         }
     }
-    // A redirect or a fixed address could lead the check back to the old deployment.
+
+    // Restrict redirects and clear pinned addresses, because either could lead back to the old
+    // deployment.
     if spec.kind != Kind::Websocket && spec.http.redirects > 0 {
         let own = spec.http.redirects_within.as_deref().filter(|url| is_at_target(url));
         spec.http.redirects_within = Some(own.map_or_else(|| base.to_string(), moved));
@@ -34,13 +39,15 @@ pub fn move_monitor(spec: &mut MonitorSpec, base: &UrlPrefix) -> bool {
     true
 }
 
-/// Host and port of a URL. With their default ports, `http` and `https` are one service.
+/// Returns a URL's host and non-default port, so that `http` and `https` on their default ports
+/// compare equal.
 fn service(url: &str) -> Option<(String, Option<u16>)> {
     let url = parse_url(split(url).0).ok()?;
     Some((url.host_str()?.to_owned(), url.port()))
 }
 
-/// The origin of a URL, and the rest, as they are written. The rest may have placeholders.
+/// Splits a URL after its origin. The URL isn't parsed or normalised, because the remainder may
+/// contain placeholders.
 fn split(url: &str) -> (&str, &str) {
     let host = url.find("://").map_or(0, |at| at + 3);
     url.split_at(url[host..].find(['/', '?', '#']).map_or(url.len(), |at| host + at))
@@ -83,8 +90,10 @@ mod tests {
         assert_eq!(http["target"], "http://canary.test:8080/v2/x?q={{uuid}}");
         assert_eq!(http["http"]["redirects_within"], "http://canary.test:8080/v2");
         assert!(!http.to_string().contains("192.0.2.1"));
+
         let socket = moved(json!({ "kind": "websocket", "target": "wss://a.test" })).unwrap();
         assert_eq!(socket["target"], "ws://canary.test:8080/v2");
+
         let steps = json!([{ "name": "a", "path": "/a" }, { "name": "b", "url": "http://A.test:80/b" },
             { "name": "c", "url": "https://login.test/c" }]);
         let flow = moved(
@@ -96,6 +105,7 @@ mod tests {
             [&steps[0]["path"], &steps[1]["url"], &steps[2]["url"]],
             ["/v2/a", "http://canary.test:8080/v2/b", "https://login.test/c"]
         );
+
         assert_eq!(moved(json!({ "kind": "tcp", "target": "a.test:1" })), None);
         let elsewhere = json!({ "steps": [{ "name": "a", "url": "https://b.test/" }] });
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Tries a monitor before it is saved, with one check from each region.
+//! Test runs, which check a monitor once from each region before it is saved.
 
 mod base_url;
 
@@ -8,14 +8,15 @@ use crate::correlation::Verdict;
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 
-/// The verdict if all further checks had the same result. `regions` includes those that did not
-/// answer.
+/// Returns the verdict that the monitor would have if its checks kept producing the `observed`
+/// outcomes. `region_count` includes regions that didn't respond.
 pub fn verdict(quorum: Quorum, regions: u32, seen: &[Outcome]) -> Verdict {
     let needed = quorum.votes(regions);
     let count = |outcomes: &[Outcome]| {
         let those = seen.iter().filter(|outcome| outcomes.contains(outcome));
         u32::try_from(those.count()).unwrap_or(u32::MAX)
     };
+
     let bad = count(&[Outcome::Fail, Outcome::Degraded]);
     if count(&[Outcome::Fail]) >= needed {
         Verdict::Down

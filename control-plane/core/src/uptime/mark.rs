@@ -1,26 +1,27 @@
-//! How far the record of a monitor is complete.
+//! Tracks which parts of a monitor's verdict history are backed by results.
 //!
-//! A stored verdict lasts until the next one. If HyperVerge stops, nobody stores the next one, so a
-//! reader must not believe the verdict for longer than its last result is fresh.
+//! A stored verdict applies until the next verdict is stored, which never happens while HyperVerge
+//! is stopped. Readers must therefore only trust a verdict while its last result is fresh.
 
 use super::{State, Timeline, VerdictChange};
 use crate::time::{TimeDelta, Timestamp};
 use std::ops::Range;
 
-/// What is known about the end of a record. The default is a complete one.
+/// Describes the gaps in a monitor's verdict history. The default value has no gaps.
 #[derive(Debug, Clone, Default)]
 pub struct RecordMark {
-    /// The newest time up to which one of its agents has reported.
+    /// The latest time up to which any of the monitor's agents has reported.
     pub reported_through: Option<Timestamp>,
-    /// The times without a gateway whose results are not in the record yet.
+    /// Periods when no gateway was running, whose results aren't in the history yet.
     pub absences: Vec<Range<Timestamp>>,
-    /// When its job was due to be evaluated again, if that has not happened.
+    /// When a heartbeat monitor's next evaluation was due, if that evaluation is overdue.
     pub overdue_at: Option<Timestamp>,
     pub stale_after_ms: TimeDelta,
 }
 
 impl RecordMark {
-    /// The timeline of these stored verdicts, as far as results show it.
+    /// Builds a timeline from stored verdict changes, marking periods without fresh results as
+    /// unknown.
     pub fn timeline(&self, changes: &[VerdictChange]) -> Timeline {
         let gaps =
             self.absences.iter().cloned().chain(self.reported_through.map(|at| at..Timestamp::MAX));

@@ -1,7 +1,7 @@
-//! How long a monitor was up, down or degraded, to the millisecond.
+//! Calculates how long a monitor was up, down or degraded, to the millisecond.
 //!
-//! Each change of its verdict is stored with its time. Time in a maintenance window counts as
-//! maintenance, whatever the verdict was. Time in which the monitor was not checked does not count.
+//! Every verdict change is stored with its time. Time in a maintenance window counts as maintenance
+//! regardless of the verdict, and time during which the monitor wasn't checked is ignored.
 
 mod mark;
 mod past;
@@ -15,10 +15,11 @@ use crate::correlation::Verdict;
 use crate::time::{TimeDelta, Timestamp};
 use std::ops::{AddAssign, Range};
 
-/// A verdict and when it began, ms. `None`: the monitor is not checked.
+/// The time at which a verdict took effect, and the verdict. `None` means that the monitor isn't
+/// being checked.
 pub type VerdictChange = (Timestamp, Option<Verdict>);
 
-/// Time by verdict, ms.
+/// The total time spent in each state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct TimeSpent {
     pub up: TimeDelta,
@@ -26,21 +27,21 @@ pub struct TimeSpent {
     pub down: TimeDelta,
     pub unknown: TimeDelta,
     pub maintenance: TimeDelta,
-    /// By a correction.
+    /// Time excluded by a manual correction.
     pub excluded: TimeDelta,
 }
 
 impl TimeSpent {
-    /// The time that counts for uptime.
+    /// Returns the time with a known verdict, which is the denominator of the uptime.
     pub fn known(&self) -> TimeDelta {
         self.up + self.degraded + self.down
     }
 
-    /// The share of known time in which it was not down, rounded down to a millionth. `None` if
-    /// no time is known.
+    /// Returns the fraction of known time during which the monitor was not down, rounded down to
+    /// six decimal places. Returns `None` if there is no known time.
     pub fn uptime(&self) -> Option<f64> {
         let (good, known) = (self.up + self.degraded, self.known());
-        // In whole numbers, so that 1 means that it was never down.
+        // Use integer division, so that the result is exactly 1 only if there was no downtime.
         (known > TimeDelta::ZERO).then(|| {
             (i128::from(good.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64 / 1e6
         })
@@ -58,12 +59,12 @@ impl AddAssign for TimeSpent {
     }
 }
 
-/// The intersection of two ranges. It may be empty.
+/// Returns the intersection of two ranges, which may be empty.
 pub fn overlap(one: &Range<Timestamp>, other: &Range<Timestamp>) -> Range<Timestamp> {
     one.start.max(other.start)..one.end.min(other.end)
 }
 
-/// The same time as sorted windows that do not overlap.
+/// Sorts `ranges` and merges any that overlap or touch.
 pub fn joined(mut windows: Vec<Range<Timestamp>>) -> Vec<Range<Timestamp>> {
     windows.sort_by_key(|window| window.start);
     let mut joined: Vec<Range<Timestamp>> = Vec::new();
@@ -76,26 +77,29 @@ pub fn joined(mut windows: Vec<Range<Timestamp>>) -> Vec<Range<Timestamp>> {
     joined
 }
 
-/// An incident of a time before verdicts were recorded.
+/// An incident that predates the stored verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PastIncident {
     pub started_at: Timestamp,
-    /// The verdicts of its timeline, in order.
+    /// The verdicts on the incident's timeline, in chronological order.
     pub verdicts: Vec<(Timestamp, Verdict)>,
     pub resolved_at: Option<Timestamp>,
 }
 
-/// Rebuilds the changes of a time before they were recorded. `watched` has the times with results,
-/// in order. Outside of incidents, the monitor was up.
+/// Reconstructs verdict changes for the time before they were recorded.
+///
+/// `monitored` lists the periods with results, in chronological order. The monitor is assumed to
+/// have been up outside incidents.
 pub fn rebuild(watched: &[Range<Timestamp>], incidents: &[PastIncident]) -> Vec<VerdictChange> {
     let mut verdicts: Vec<(Timestamp, Verdict)> = Vec::new();
     for incident in incidents {
-        // The verdict of its first event is valid since the incident began.
+        // Backdate the first event's verdict to the start of the incident.
         let first = incident.verdicts.first().map(|(_, verdict)| (incident.started_at, *verdict));
         verdicts.extend(first.into_iter().chain(incident.verdicts.iter().skip(1).copied()));
         verdicts.extend(incident.resolved_at.map(|at| (at, Verdict::Up)));
     }
     verdicts.sort_by_key(|(at, _)| *at);
+
     let mut changes: Vec<VerdictChange> = Vec::new();
     for time in watched {
         let begun = verdicts.partition_point(|(at, _)| *at <= time.start);

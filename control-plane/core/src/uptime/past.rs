@@ -1,4 +1,4 @@
-//! The past of a monitor: what was measured, and what people corrected.
+//! A monitor's uptime history: the measured verdicts and users' manual corrections.
 
 use super::{State, Timeline};
 use crate::ids::{CorrectionId, IncidentId};
@@ -6,21 +6,21 @@ use crate::time::Timestamp;
 use crate::words::words;
 use std::ops::Range;
 
-/// What a correction does.
+/// How a manual correction affects uptime.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CorrectionKind {
     Exclude,
     Outage,
 }
 words!(
-    /// `exclude`: the time counts neither as up nor as down. `outage`: it counts as down.
+    /// How the correction affects uptime. `exclude`: the period counts as neither uptime nor downtime. `outage`: the period counts as downtime.
     CorrectionKind,
     "kind of correction",
     Exclude = "exclude",
     Outage = "outage"
 );
 
-/// A change of uptime by a person. It never changes the record.
+/// A user's adjustment to uptime. Corrections never modify the stored verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManualCorrection {
     pub id: CorrectionId,
@@ -29,45 +29,46 @@ pub struct ManualCorrection {
     pub reason: String,
 }
 
-/// An incident in which a monitor was down by its quorum.
+/// An incident during which a quorum of regions reported the monitor as down.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OutageIncident {
     pub id: IncidentId,
-    /// An open one ends at `i64::MAX`.
+    /// The incident's time range. An open incident ends at `i64::MAX`.
     pub time: Range<Timestamp>,
     pub acknowledged_at: Option<Timestamp>,
     pub cause: Option<String>,
-    /// The channels in question were notified of it, or are about to be.
+    /// Whether the relevant channels have been, or are about to be, notified of the incident.
     pub is_notified: bool,
-    /// It is down now, or its notification waits.
+    /// Whether the monitor is still down or the incident's notification is pending.
     pub is_open: bool,
-    /// It ended without a recovery.
+    /// Whether the incident was closed without a recovery.
     pub is_unrecovered: bool,
 }
 
-/// Everything from which the uptime of a monitor is calculated.
+/// The data from which a monitor's uptime is calculated.
 #[derive(Debug, Clone, Default)]
 pub struct MonitorPast {
     pub record: Timeline,
     pub maintenance: Vec<Range<Timestamp>>,
-    /// In the order of their starts.
+    /// Manual corrections, sorted by start time.
     pub corrections: Vec<ManualCorrection>,
 }
 
 impl MonitorPast {
-    /// The record with its maintenance.
+    /// Returns the verdict timeline with maintenance windows applied.
     pub fn measured(&self) -> Timeline {
         self.record.covered(&self.maintenance, State::Maintenance)
     }
 
-    /// The same with its corrections. An added outage wins over everything else.
+    /// Returns the timeline with both maintenance and corrections applied. Manually added outages
+    /// take precedence over all other states.
     pub fn corrected(&self) -> Timeline {
         let added = Timeline::during(&self.times(CorrectionKind::Outage), State::Down);
         let excluded = self.times(CorrectionKind::Exclude);
         self.measured().covered(&excluded, State::Excluded).zip(&added, Ord::max)
     }
 
-    /// The times of the corrections of one kind.
+    /// Returns the time ranges of the corrections of the given `kind`.
     pub fn times(&self, kind: CorrectionKind) -> Vec<Range<Timestamp>> {
         self.corrections.iter().filter(|it| it.kind == kind).map(|it| it.time.clone()).collect()
     }

@@ -1,4 +1,4 @@
-//! The state of a monitor, or of several together, over time.
+//! The state over time of one monitor, or of several monitors combined.
 
 use super::{TimeSpent, VerdictChange, joined};
 use crate::correlation::Verdict;
@@ -7,8 +7,10 @@ use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use strum::VariantArray;
 
-/// How a moment counts. Of several monitors, the one with the last state of this list decides. That
-/// is the rule for parts of status pages and for objectives.
+/// How a point in time counts towards uptime.
+///
+/// Variant order matters: when status page components and SLOs combine several monitors, the
+/// greatest state wins.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, VariantArray, Serialize, Deserialize,
 )]
@@ -20,12 +22,13 @@ pub enum State {
     Maintenance,
     Up,
     Degraded,
-    /// It was down when its data ended. So the good time of other monitors is no evidence.
+    /// The monitor was down when its data stopped, so other monitors being healthy doesn't prove a
+    /// recovery.
     Unresolved,
     Down,
 }
 
-/// How many timelines have each state at one moment.
+/// The number of timelines in each state at a point in time.
 #[derive(Debug, Default)]
 pub struct StateCounts([u32; State::VARIANTS.len()]);
 
@@ -35,11 +38,11 @@ impl StateCounts {
     }
 }
 
-/// Each state with its start, ms. Before the first one, nothing is checked.
+/// A sequence of states and their start times. The state before the first entry is `Unchecked`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeline(Vec<(Timestamp, State)>);
 
-/// The changes must be in order. Of several at the same time, the last one counts.
+/// Collects changes that are in chronological order. If several have the same time, the last wins.
 impl FromIterator<(Timestamp, State)> for Timeline {
     fn from_iter<I: IntoIterator<Item = (Timestamp, State)>>(all: I) -> Self {
         let mut changes: Vec<(Timestamp, State)> = Vec::new();
@@ -54,7 +57,7 @@ impl FromIterator<(Timestamp, State)> for Timeline {
 }
 
 impl Timeline {
-    /// The timeline of a monitor's record.
+    /// Builds a timeline from a monitor's verdict changes.
     pub fn of(changes: &[VerdictChange]) -> Self {
         let state = |verdict| match verdict {
             None => State::Unchecked,
@@ -66,7 +69,7 @@ impl Timeline {
         changes.iter().map(|(at, verdict)| (*at, state(*verdict))).collect()
     }
 
-    /// Marks the times without data that follow an outage.
+    /// Marks periods without data as `Unresolved` if they directly follow an outage.
     pub fn with_unresolved(&self) -> Self {
         let changes = self.0.iter().scan(State::Unchecked, |before, &(at, own)| {
             let is_unresolved = own == State::Unknown && *before >= State::Unresolved;
@@ -76,7 +79,7 @@ impl Timeline {
         changes.collect()
     }
 
-    /// The worst state at each moment.
+    /// Combines timelines by taking the worst state at each point in time.
     pub fn worst<'a>(all: impl IntoIterator<Item = &'a Self>) -> Self {
         Self::merge(all, |_, counts| {
             let worst = State::VARIANTS.iter().rfind(|it| counts.of(**it) > 0);
@@ -84,7 +87,7 @@ impl Timeline {
         })
     }
 
-    /// What `decide` returns whenever one of the timelines changes.
+    /// Merges timelines by calling `combine` with the state counts whenever any timeline changes.
     pub fn merge<'a>(
         all: impl IntoIterator<Item = &'a Self>,
         decide: impl Fn(Timestamp, &StateCounts) -> State,
@@ -96,6 +99,7 @@ impl Timeline {
             changes.extend(timeline.0.iter().copied().zip(before));
         }
         changes.sort_unstable();
+
         let decided = changes.into_iter().map(|((at, after), before)| {
             counts.0[before as usize] -= 1;
             counts.0[after as usize] += 1;
@@ -104,20 +108,20 @@ impl Timeline {
         decided.collect()
     }
 
-    /// What `decide` returns for the states of both at each moment.
+    /// Merges two timelines by applying `combine` to their states at each point in time.
     pub fn zip(&self, other: &Self, decide: impl Fn(State, State) -> State) -> Self {
         let mut moments: Vec<Timestamp> = self.0.iter().chain(&other.0).map(|it| it.0).collect();
         moments.sort_unstable();
         moments.into_iter().map(|at| (at, decide(self.at(at), other.at(at)))).collect()
     }
 
-    /// `state` within these times, which may overlap.
+    /// Creates a timeline that has `state` during `ranges`, which may overlap.
     pub fn during(times: &[Range<Timestamp>], state: State) -> Self {
         let edges = |time: Range<Timestamp>| [(time.start, state), (time.end, State::Unchecked)];
         joined(times.to_vec()).into_iter().flat_map(edges).collect()
     }
 
-    /// Gives `state` to the checked moments of these times.
+    /// Overrides the state during `ranges`, except where the monitor wasn't checked.
     pub fn covered(&self, times: &[Range<Timestamp>], state: State) -> Self {
         self.zip(&Self::during(times, state), |own, cover| match (own, cover) {
             (State::Unchecked, _) | (_, State::Unchecked) => own,
@@ -125,12 +129,12 @@ impl Timeline {
         })
     }
 
-    /// Replaces one state by another.
+    /// Replaces every occurrence of the state `from` with `to`.
     pub fn replaced(&self, from: State, to: State) -> Self {
         self.0.iter().map(|&(at, own)| (at, if own == from { to } else { own })).collect()
     }
 
-    /// Keeps only these times.
+    /// Returns a timeline that is `Unchecked` outside `ranges`.
     pub fn within(&self, times: &[Range<Timestamp>]) -> Self {
         self.zip(&Self::during(times, State::Down), Ord::min)
     }
@@ -140,7 +144,8 @@ impl Timeline {
         self.0[..begun].last().map_or(State::Unchecked, |last| last.1)
     }
 
-    /// The spans that touch `range`, in their whole length. The last one ends at `i64::MAX`.
+    /// Returns the spans that overlap `range`, without clipping them. The timeline's final span
+    /// ends at `i64::MAX`.
     pub fn spans(
         &self,
         range: Range<Timestamp>,
@@ -152,12 +157,12 @@ impl Timeline {
         spans.take_while(move |(span, _)| span.start.max(range.start) < range.end)
     }
 
-    /// The times of being down that touch `range`, in their whole length.
+    /// Returns the outages that overlap `range`, without clipping them.
     pub fn outages(&self, range: Range<Timestamp>) -> impl Iterator<Item = Range<Timestamp>> {
         self.spans(range).filter(|(_, it)| *it == State::Down).map(|(span, _)| span)
     }
 
-    /// The time within `range` by state.
+    /// Sums the time spent in each state within `range`.
     pub fn spent(&self, range: Range<Timestamp>) -> TimeSpent {
         let mut spent = TimeSpent::default();
         for (span, state) in self.spans(range.clone()) {

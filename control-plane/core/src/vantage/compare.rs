@@ -1,18 +1,18 @@
-//! Compares the observations of each agent with those of the others.
+//! Compares each agent's observations with the other agents' observations.
 
 use super::{ANSWER_MS, FRESH_MS, Input, Look, SUDDEN_MS, UNRELATED, Watch};
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An agent's observation of a target, compared with those of other agents.
+/// An agent's observation of a target, and how it compares with other agents' observations.
 #[derive(Debug)]
 pub(super) struct ComparedResult<'a> {
     pub(super) watch: &'a Watch,
     pub(super) look: &'a Look,
-    /// Whether a trusted agent checks the target too.
+    /// Whether a trusted agent also checks the target.
     compared: bool,
-    /// Whether another agent's observation confirms or contradicts it. Of a failure, it must be
-    /// newer than the beginning.
+    /// Whether another agent confirms or contradicts the observation. For a failure, the other
+    /// agent must have checked since the failure started.
     witnessed: bool,
     pub(super) contradicted: bool,
 }
@@ -21,18 +21,20 @@ pub(super) struct ComparedResult<'a> {
 type Other<'a> = (&'a Look, bool);
 
 impl<'a> ComparedResult<'a> {
-    /// Compares `look` with those of `others`.
+    /// Compares `observation` with the observations of `peers`.
     fn new(watch: &'a Watch, look: &'a Look, others: &[Other<'_>], now: Timestamp) -> Self {
         let count = |what: PeerResult| {
             let says = others.iter().map(|other| says(watch, look, *other, now));
             says.filter(|said| *said == what).count()
         };
         let (failing, well) = (count(PeerResult::Fails), count(PeerResult::Well));
-        // The quorum of the policy fails. A quorum of one proves nothing, because every agent would
-        // confirm itself.
+
+        // A failure that reaches the monitor's quorum is never contradicted. A quorum of one
+        // doesn't count, because every agent would confirm itself.
         let needed = watch.needed as usize;
         let is_quorum = needed > 1 && failing + 1 >= needed;
         let outvoted = well > failing + count(PeerResult::Waits);
+
         Self {
             watch,
             look,
@@ -42,21 +44,23 @@ impl<'a> ComparedResult<'a> {
         }
     }
 
-    /// Whether it shows that an agent distrusted since `lost_at` is still faulty: a failure that
-    /// began with the fault or later, and that nobody else sees. An older failure has another
-    /// reason, for example a target that blocks this agent.
+    /// Returns `true` if this result shows that an agent distrusted at `distrusted_at` is still
+    /// faulty.
+    ///
+    /// The result must be a failure that no other agent sees and that doesn't predate the fault. An
+    /// older failure has another cause, such as a target that blocks this agent.
     fn is_wrong(&self, lost_at: Timestamp) -> bool {
         let since = self.look.failing_since;
         (self.contradicted || !self.witnessed) && since.is_some_and(|at| at >= lost_at - FRESH_MS)
     }
 }
 
-/// What another agent's observation says about a failure.
+/// The evidence that another agent's observation provides about a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PeerResult {
     Fails,
     Well,
-    /// Its next check decides.
+    /// Another check is needed before the observation can count either way.
     Waits,
     Nothing,
 }
@@ -67,23 +71,25 @@ fn says(watch: &Watch, look: &Look, (other, trusted): Other<'_>, now: Timestamp)
     };
     match (other.failing_since, other.well_since) {
         (Some(_), _) if trusted => PeerResult::Fails,
-        // A distrusted agent may only have seen the same outage first. Its failure counts if it
-        // began together with this one. An older one is its own fault.
+        // Count a distrusted peer's failure if it started at about the same time, because the peer
+        // may simply have seen the same outage first. An older failure is due to the peer's own
+        // fault.
         (Some(since), _) if (since - began).abs() <= watch.settles_ms => PeerResult::Fails,
         _ if !trusted => PeerResult::Nothing,
-        // It saw the target healthy before this failure, and checks it again soon. With a quorum of
-        // one nobody waits, because a faulty agent would cause notifications meanwhile.
+        // The peer's last check predates the failure, so wait for its next check. Don't wait with a
+        // quorum of one, because a faulty agent would trigger notifications in the meantime.
         _ if other.at < began && watch.needed > 1 && now <= began + watch.settles_ms => {
             PeerResult::Waits
         }
         _ if other.at < began => PeerResult::Nothing,
-        // It saw the recovery after this agent's newest check, whose next check may see it too.
+        // The peer saw a recovery after this agent's latest check, so this agent's next check may
+        // succeed too.
         (_, Some(well)) if well > look.at + ANSWER_MS => PeerResult::Waits,
         _ => PeerResult::Well,
     }
 }
 
-/// One agent's observations, the newest first.
+/// One agent's observations, most recent first.
 #[derive(Debug, Default)]
 pub(super) struct AgentResults<'a>(Vec<ComparedResult<'a>>);
 
@@ -92,7 +98,8 @@ impl<'a> AgentResults<'a> {
         self.0.iter().filter(|seen| seen.compared)
     }
 
-    /// Whether nearly all of the newest observations are contradicted, however few they are.
+    /// Returns `true` if nearly all of the most recent observations are contradicted, however few
+    /// there are.
     fn broke_suddenly(&self, now: Timestamp, apart: Apart) -> bool {
         let mut unrelated = Unrelated::new(apart);
         let mut contradicted = 0;
@@ -108,7 +115,7 @@ impl<'a> AgentResults<'a> {
         })
     }
 
-    /// Whether at least half of all observations are contradicted.
+    /// Returns `true` if at least half of all observations are contradicted.
     fn fails_widely(&self, apart: Apart) -> bool {
         let contradicted = || self.compared().filter(|seen| seen.contradicted);
         contradicted().count() * 2 >= self.compared().count()
@@ -116,7 +123,7 @@ impl<'a> AgentResults<'a> {
     }
 }
 
-/// The observations of every agent, compared with those of trusted agents.
+/// Every agent's observations, compared with the trusted agents' observations.
 #[derive(Debug)]
 pub(super) struct Comparison<'a> {
     pub(super) tallies: BTreeMap<&'a str, AgentResults<'a>>,
@@ -133,6 +140,7 @@ impl<'a> Comparison<'a> {
             true => input.agents.iter().map(|agent| agent.id.as_str()).collect(),
             false => trusted.clone(),
         };
+
         for watch in &input.watches {
             for look in &watch.seats {
                 let others = watch.seats.iter().filter(|other| other.agent != look.agent);
@@ -141,6 +149,7 @@ impl<'a> Comparison<'a> {
                 tallies.entry(&look.agent).or_default().0.push(seen);
             }
         }
+
         for tally in tallies.values_mut() {
             tally.0.sort_by_key(|seen| std::cmp::Reverse(seen.look.at));
         }
@@ -153,7 +162,7 @@ impl<'a> Comparison<'a> {
         fails && self.others_are_well(agent)
     }
 
-    /// Whether most of the other agents' newest observations are healthy.
+    /// Returns `true` if most of the other agents' recent observations are healthy.
     fn others_are_well(&self, agent: &str) -> bool {
         let others =
             self.tallies.iter().filter(|(id, _)| **id != agent && self.heard.contains(*id));
@@ -165,12 +174,13 @@ impl<'a> Comparison<'a> {
         failing * 2 <= all
     }
 
-    /// Whether the agent's observations since `lost_at` show that it works again.
+    /// Returns `true` if the agent's observations since `distrusted_at` show that it is working
+    /// again.
     pub(super) fn is_well(&self, agent: &str, lost_at: Timestamp) -> bool {
         let Some(tally) = self.tallies.get(agent) else { return false };
         let newer = |seen: &&ComparedResult<'_>| seen.look.at > lost_at;
         let (all, seen, wrong) = match tally.compared().count() {
-            // No other agent checks the same targets, so all of its own observations count.
+            // No other agent checks the same targets, so evaluate all of this agent's observations.
             0 => {
                 let newer = tally.0.iter().filter(newer);
                 let wrong = newer.clone().filter(|seen| seen.look.failing_since.is_some());
@@ -182,18 +192,20 @@ impl<'a> Comparison<'a> {
                 (compared, newer.count(), wrong.count())
             }
         };
+
         let enough = seen >= UNRELATED.min(all) && seen > 0 && wrong * 4 <= seen;
         enough && !tally.broke_suddenly(self.now, self.apart) && !tally.fails_widely(self.apart)
     }
 }
 
-/// What unrelated targets differ in, besides their network.
+/// The property, in addition to the network, that must differ for targets to count as unrelated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Apart {
-    /// Their registered domains. A target without a known network counts as one of its own.
+    /// Compare registered domains. A target whose network is unknown is assumed to be in its own
+    /// network.
     Sites,
-    /// Their host names, if all monitors of the organisation belong to one or two domains. Only
-    /// targets with a known network count then, because a name alone says little.
+    /// Compare host names, because all of the organisation's monitors belong to one or two domains.
+    /// Only targets with a known network count, as a different name alone is weak evidence.
     Hosts,
 }
 
@@ -204,7 +216,7 @@ impl Apart {
     }
 }
 
-/// Counts targets that have nothing in common.
+/// Counts targets that share neither a name nor a network.
 struct Unrelated<'a> {
     apart: Apart,
     names: BTreeSet<&'a str>,
@@ -231,15 +243,15 @@ impl<'a> Unrelated<'a> {
     }
 }
 
-/// How many of `watches` have nothing in common.
+/// Counts the `targets` that are unrelated to each other.
 pub(super) fn unrelated<'a>(watches: impl Iterator<Item = &'a Watch>, apart: Apart) -> usize {
     let mut unrelated = Unrelated::new(apart);
     watches.for_each(|watch| unrelated.add(watch));
     unrelated.count()
 }
 
-/// The registered domain of a name, such as `shop.co.uk` of `www.shop.co.uk`. An address, or a name
-/// without one, stands for itself.
+/// Returns the registered domain of `host`, such as `shop.co.uk` for `www.shop.co.uk`. IP addresses
+/// and names without a registered domain are returned unchanged.
 fn site(host: &str) -> &str {
     if host.parse::<std::net::IpAddr>().is_ok() {
         return host;

@@ -1,5 +1,5 @@
-//! Decides which agents of an organisation are trusted, and which incidents about agents and
-//! regions follow.
+//! Decides which of an organisation's agents are trusted, and which agent and region incidents to
+//! open or resolve.
 
 use super::incidents::{distrusted, trusted};
 use super::{Agent, Fault, Input, Look, Plan, Watch, plan, settles_ms};
@@ -22,11 +22,11 @@ pub struct AgentTrust {
     pub id: String,
     pub host_name: String,
     pub region_id: RegionId,
-    /// Since when it is distrusted.
+    /// When the agent became distrusted, or `None` if it is trusted.
     pub distrusted_at: Option<Timestamp>,
 }
 
-/// A monitor that an agent checks in a region, with the stored state.
+/// An agent's assignment to check a monitor in a region, with the stored region state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentRegion {
     pub monitor_id: MonitorId,
@@ -34,13 +34,13 @@ pub struct AgentRegion {
     pub agent_id: String,
     pub held: RegionAssignment,
     pub row: Option<StateRow>,
-    /// When the newest confirmation was requested that the agent answered with a success. A steady
-    /// success is not stored anywhere else.
+    /// Request time of the latest confirmation check that succeeded. Successes on a steadily
+    /// healthy target aren't stored anywhere else.
     pub answered: Option<Timestamp>,
 }
 
 impl AgentRegion {
-    /// The agent's newest observation, including answers to confirmations.
+    /// Returns the agent's latest observation, taking confirmation checks into account.
     fn look(&self, stale_after_ms: TimeDelta, now: Timestamp) -> Option<Look> {
         let observation = self.last_observation(stale_after_ms, now)?;
         Some(Look::of(self.agent_id.clone(), observation, self.answered))
@@ -69,7 +69,7 @@ impl AgentRegion {
 pub struct FleetMonitor {
     pub revision: i64,
     pub spec: Arc<MonitorSpec>,
-    /// The target's host, lower case.
+    /// The target's host name, in lower case.
     pub host: String,
 }
 
@@ -79,33 +79,35 @@ impl FleetMonitor {
     }
 }
 
-/// An organisation's agents, and what they check.
+/// An organisation's agents and their assignments.
 #[derive(Debug, Clone, Default)]
 pub struct FleetSnapshot {
     pub agents: Vec<AgentTrust>,
-    /// Regions that have had an agent and were not retired.
+    /// IDs and names of the regions that have had an agent and are not retired.
     pub regions: Vec<(RegionId, String)>,
-    /// Those of them that `*` leaves out.
+    /// Regions that the `*` wildcard doesn't match.
     pub private_regions: BTreeSet<RegionId>,
-    /// Sorted by monitor.
+    /// Current assignments, sorted by monitor ID.
     pub seats: Vec<AgentRegion>,
-    /// Enabled monitors.
+    /// Enabled monitors, keyed by ID.
     pub monitors: BTreeMap<MonitorId, FleetMonitor>,
-    /// The known networks of monitors that some agent sees fail.
+    /// The network of each monitor that is failing for any agent, where known.
     pub networks: BTreeMap<MonitorId, String>,
-    /// Open incidents about agents and regions, each with its cause.
+    /// The subject kind, subject ID and cause of each open agent or region incident.
     pub incidents: Vec<(SubjectKind, String, Option<String>)>,
 }
 
 impl FleetSnapshot {
-    /// Monitors that some agent sees fail.
+    /// Returns the IDs of the monitors that are failing for at least one agent.
     pub fn failing(&self) -> BTreeSet<MonitorId> {
         let fails = |seat: &&AgentRegion| seat.row.as_ref().is_some_and(|row| row.failures > 0);
         self.seats.iter().filter(fails).map(|seat| seat.monitor_id).collect()
     }
 
-    /// When a scheduled check last saw each monitor healthy. Answers to confirmations do not count:
-    /// a confirmation runs because a region fails, so the monitor may be about to go down.
+    /// Returns when a scheduled check last found each monitor healthy.
+    ///
+    /// Confirmation checks are excluded. They only run when a region is failing, so the monitor may
+    /// be about to go down.
     pub fn seen_healthy(&self, now: Timestamp) -> BTreeMap<MonitorId, Timestamp> {
         let mut healthy: BTreeMap<MonitorId, Timestamp> = BTreeMap::new();
         for seat in &self.seats {
@@ -122,7 +124,7 @@ impl FleetSnapshot {
         healthy
     }
 
-    /// When each region last saw a target healthy that it has not seen fail since, by region name.
+    /// Returns when each region last observed a target that is still healthy, keyed by region name.
     pub fn regions_healthy(&self, now: Timestamp) -> BTreeMap<String, Timestamp> {
         let mut healthy: BTreeMap<String, Timestamp> = BTreeMap::new();
         for seat in &self.seats {
@@ -139,7 +141,7 @@ impl FleetSnapshot {
         healthy
     }
 
-    /// The names of the regions that check each monitor.
+    /// Returns the names of the regions that check each monitor.
     pub fn regions_by_monitor(&self) -> BTreeMap<MonitorId, BTreeSet<String>> {
         let mut found: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
         for seat in &self.seats {
@@ -166,7 +168,7 @@ impl FleetSnapshot {
         self.seats.chunk_by(|a, b| a.monitor_id == b.monitor_id).filter_map(of_one).collect()
     }
 
-    /// The quorum: how many regions make the monitor down.
+    /// Returns the number of failing regions needed to mark the monitor as down.
     fn needed(&self, spec: &MonitorSpec) -> u32 {
         let named = spec.regions.iter().map(String::as_str);
         let public = self.regions.iter().filter(|(id, _)| !self.private_regions.contains(id));
@@ -175,20 +177,20 @@ impl FleetSnapshot {
     }
 }
 
-/// The decision, with its input.
+/// A trust plan and the input that it was computed from.
 #[derive(Debug, Clone, Default)]
 pub struct TrustChanges {
     pub input: Input,
     pub plan: Plan,
-    /// Monitors to evaluate again, because the trust in one of their agents changed.
+    /// Monitors to re-evaluate because one of their agents gained or lost trust.
     pub affected: BTreeSet<MonitorId>,
-    /// Monitors and regions of agents that are trusted again.
+    /// The monitor and region IDs assigned to agents that are trusted again.
     regained: BTreeSet<(MonitorId, RegionId)>,
-    /// Names of agents and regions, by id.
+    /// Agent and region names, keyed by ID.
     names: BTreeMap<String, String>,
 }
 
-/// Compares an organisation's agents at `now`.
+/// Decides which of an organisation's agents are trusted at `now`.
 pub fn decide(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
     let assigned: BTreeSet<&str> = fleet.seats.iter().map(|seat| seat.agent_id.as_str()).collect();
     let agents = fleet.agents.iter().map(|agent| Agent {
@@ -204,47 +206,54 @@ pub fn decide(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
         watches: fleet.watches(now),
         open: open.into_iter().map(|(kind, id, _)| (*kind, id.clone())).collect(),
     };
+
     let mut plan = plan(&input, now);
-    // A region that is offline already has its incident.
+    // Skip subjects that already have an incident, such as an offline region.
     plan.open.retain(|fault| {
         !other.iter().any(|(kind, id, _)| (*kind, id) == (fault.subject, &fault.id))
     });
+
     let places = |agents: &[String]| -> BTreeSet<(MonitorId, RegionId)> {
         let seats = fleet.seats.iter().filter(|seat| agents.contains(&seat.agent_id));
         seats.map(|seat| (seat.monitor_id, seat.region_id)).collect()
     };
     let regained = places(&plan.regain);
     let affected = regained.iter().copied().chain(places(&plan.lose)).map(|(id, _)| id).collect();
+
     let regions = fleet.regions.iter().map(|(id, name)| (id.to_string(), name.clone()));
     let agents = fleet.agents.iter().map(|agent| (agent.id.clone(), agent.host_name.clone()));
     TrustChanges { names: agents.chain(regions).collect(), input, plan, affected, regained }
 }
 
 impl TrustChanges {
-    /// The name of an agent or region, or its id if it is gone.
+    /// Returns the name of an agent or region, or its ID if it no longer exists.
     pub fn name(&self, id: &str) -> String {
         self.names.get(id).cloned().unwrap_or_else(|| id.to_owned())
     }
 
-    /// Monitors of agents that are trusted again.
+    /// Returns the monitors assigned to agents that are trusted again.
     pub fn regained_monitors(&self) -> BTreeSet<MonitorId> {
         self.regained.iter().map(|(monitor_id, _)| *monitor_id).collect()
     }
 
-    /// The new state of a region. Results from before its agent was trusted again do not count, so
-    /// the next check decides. `None`: the state stays.
+    /// Returns the reset state for a region whose agent is trusted again, or `None` if no reset is
+    /// needed.
+    ///
+    /// Results from the distrusted period are discarded, so that the next check determines the
+    /// state.
     pub fn reset(&self, place: (MonitorId, RegionId), row: &StateRow) -> Option<StateRow> {
         let steady = row.state == RegionState::Up && row.failures == 0;
         let resets = self.regained.contains(&place) && !steady;
         resets.then(|| row.clone().without_votes())
     }
 
-    /// The condition of an agent or region that becomes distrusted.
+    /// Returns the condition for an agent or region that has become distrusted.
     pub fn open(&self, fault: &Fault, group_wait_ms: TimeDelta, now: Timestamp) -> Condition {
         distrusted(&self.name(&fault.id), fault, group_wait_ms, now)
     }
 
-    /// The same when that ends. `name` is the subject's name from when its incident opened.
+    /// Returns the condition for a subject that is no longer distrusted. `name` is the subject's
+    /// name when its incident opened.
     pub fn close(
         &self,
         subject: (SubjectKind, &str),

@@ -1,6 +1,6 @@
-//! The condition of a distrusted agent or region, not of its targets.
+//! Incident conditions for a distrusted agent or region, as opposed to the targets that it checks.
 //!
-//! Only routes that name agents or regions are notified of it.
+//! These incidents only notify routes that explicitly match agents or regions.
 
 use super::concern::is_of;
 use super::{Fault, Input};
@@ -11,7 +11,7 @@ use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::elapsed;
 
-/// An agent or region that becomes distrusted.
+/// Returns the failing condition for an agent or region that has become distrusted.
 pub fn distrusted(
     name: &str,
     fault: &Fault,
@@ -28,7 +28,8 @@ pub fn distrusted(
     failure.into()
 }
 
-/// An agent or region that has been distrusted `since`, and is not any more.
+/// Returns the condition that resolves the incident of an agent or region that is no longer
+/// distrusted.
 pub fn trusted(
     input: &Input,
     (kind, id): (SubjectKind, &str),
@@ -42,6 +43,7 @@ pub fn trusted(
         return Closing::new(summary, "it was revoked, quarantined or removed")
             .because(Ending::Deleted);
     }
+
     let is_own = |agent: &str| input.agents.iter().any(|it| it.id == agent && is_of(it, kind, id));
     let looks = input.watches.iter().flat_map(|watch| &watch.seats);
     let compared_at = looks.filter(|look| is_own(&look.agent)).map(|look| look.at).max();

@@ -1,35 +1,38 @@
-//! Compares agents: one that sees many targets fail which others see healthy is distrusted.
+//! Detects faulty agents, which report many targets as failing while other agents find them
+//! healthy.
 //!
-//! An agent with a broken name server or uplink sees every target fail at once. A quorum of several
-//! regions prevents notifications, but `quorum: any` does not, and hundreds of local incidents do
-//! not show the cause. The results of a distrusted agent do not count, and it has one incident of
-//! its own.
+//! An agent with a broken DNS resolver or uplink sees every target fail at once. A multi-region
+//! quorum prevents false alerts, but `quorum: any` doesn't, and hundreds of local incidents hide
+//! the real cause. Such an agent is *distrusted*: its results are ignored, and a single incident is
+//! opened for the agent itself.
 //!
-//! An agent is distrusted if several *unrelated* targets are *contradicted*, and either
+//! An agent is distrusted if its failures on several *unrelated* targets are *contradicted*, and
+//! either:
 //!
-//! - nearly all of its newest observations are contradicted and began to fail just now, however few
-//!   they are (a sudden break), or
-//! - at least half of all its observations are contradicted (a partial break).
+//! - nearly all of its latest observations, however few, are new and contradicted failures (a
+//!   sudden fault), or
+//! - at least half of all its observations are contradicted (a partial fault).
 //!
-//! A failure is *contradicted* if more agents see the target healthy than see it fail or have yet
-//! to check it, and if fewer agents than the quorum see it fail.
+//! A failure is *contradicted* if the agents that find the target healthy outnumber those that find
+//! it failing or haven't checked it yet, and the failing agents don't form a quorum.
 //!
-//! - Only trusted agents that checked the target since the failure began can contradict it. The
-//!   others have [`settles_ms`] for their check.
-//! - An agent that saw the target recover only after the newest observation does not contradict it,
-//!   because the next check may see the recovery too.
-//! - Failures reported by a distrusted agent still count if they began at the same time. Otherwise
-//!   one healthy region could distrust the failing regions one after another.
+//! - Only trusted agents that checked the target after the failure started can contradict it. Other
+//!   agents are given [`peer_wait_ms`] to run their check.
+//! - An agent that only saw the target recover after the latest failed check doesn't contradict the
+//!   failure, because the next check may see the recovery too.
+//! - A distrusted agent's failures still count if they started at the same time. Without this rule,
+//!   one healthy region could cause each failing region to be distrusted in turn.
 //!
-//! Targets are *unrelated* if they share neither network nor registered domain, because the outage
-//! of one provider is not the agent's fault. If all monitors belong to one or two domains, host
-//! names and known networks must differ instead.
+//! Targets are *unrelated* if they share neither a network nor a registered domain, so that one
+//! provider's outage isn't blamed on the agent. If all monitors belong to one or two domains, their
+//! host names and known networks must differ instead.
 //!
-//! Nobody is distrusted while most of the newest observations of other trusted agents fail too.
-//! Then the outage is real, and different agents see it at different targets first.
+//! No agent is distrusted while most of the other trusted agents' latest observations are also
+//! failures. That indicates a real outage, which different agents notice on different targets
+//! first.
 //!
-//! An agent is trusted again when at most a quarter of its later observations are failures that
-//! began with the fault or later and that nobody else sees.
+//! An agent is trusted again once at most a quarter of its subsequent observations are failures
+//! that no other agent sees and that don't predate the fault.
 
 mod compare;
 mod concern;
@@ -48,26 +51,27 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use decide::{AgentRegion, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, decide};
 pub use incidents::{distrusted, trusted};
 
-/// Observations up to this age are the newest, ms.
+/// Maximum age of the observations used to detect a sudden fault.
 pub const SUDDEN_MS: TimeDelta = TimeDelta::from_secs(15);
-/// How many unrelated targets must fail. Fewer may be chance.
+/// Number of unrelated targets that must fail before an agent is distrusted. Fewer could be a
+/// coincidence.
 pub const UNRELATED: usize = 3;
-/// How recently a failure must have begun to be part of a sudden break, ms.
+/// Maximum age of a failure that counts towards a sudden fault.
 pub const FRESH_MS: TimeDelta = TimeDelta::from_mins(2);
-/// How long after the failure that requested a confirmation an answer may come, ms.
+/// Time allowed between a failure and the response to the confirmation request that it triggers.
 pub const ANSWER_MS: TimeDelta = TimeDelta::from_secs(2);
-/// How long it takes to request checks from other agents and to receive the results, without the
-/// checks themselves, ms.
+/// Time needed to request checks from other agents and receive the results, excluding the checks
+/// themselves.
 const DELIVERY_MS: TimeDelta = TimeDelta::from_secs(5);
-/// How long an agent stays distrusted at least, ms.
+/// Minimum time for which an agent remains distrusted.
 pub const MIN_DISTRUST_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// What the agents of an organisation are compared by.
+/// The data used to compare an organisation's agents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
     pub agents: Vec<Agent>,
     pub watches: Vec<Watch>,
-    /// Subjects (kind and id) with an open incident because they are distrusted.
+    /// The kind and ID of each subject that has an open incident for being distrusted.
     pub open: BTreeSet<(SubjectKind, String)>,
 }
 
@@ -78,49 +82,54 @@ pub struct Agent {
     pub region_id: String,
     #[serde(rename = "discredited_at")]
     pub distrusted_at: Option<Timestamp>,
-    /// Whether it has any monitors.
+    /// Whether any monitors are assigned to the agent.
     pub assigned: bool,
 }
 
-/// A monitor, with the newest observation of each agent.
+/// A monitor's target and each agent's latest observation of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Watch {
-    /// The target's host, lower case.
+    /// The target's host name, in lower case.
     pub host: String,
-    /// The network it was last reached in (/24 or /48), if that is known.
+    /// The /24 or /48 network in which the target was last reached, if known.
     pub network: Option<String>,
-    /// The quorum. 0 in records that were stored without it.
+    /// Number of failing regions that form a quorum. Zero in evidence that was stored without this
+    /// field.
     #[serde(default)]
     pub needed: u32,
-    /// See [`settles_ms`].
+    /// How long to wait for other agents to check the target. See [`peer_wait_ms`].
     #[serde(default)]
     pub settles_ms: TimeDelta,
     pub seats: Vec<Look>,
 }
 
-/// How long after a failure began all other agents have checked the target, ms. With confirmation
-/// checks that takes two timeouts, otherwise an interval and a timeout. At most [`FRESH_MS`].
+/// Returns how long it takes, after a failure starts, for all other agents to check the target.
+///
+/// This is two timeouts with confirmation checks, or an interval and a timeout without them. It is
+/// capped at [`MAX_SUDDEN_FAILURE_AGE_MS`].
 pub fn settles_ms(spec: &MonitorSpec) -> TimeDelta {
     let ms = |span: Span| TimeDelta::from_std(span.0);
     let first = if spec.policy.confirm { ms(spec.timeout()) } else { ms(spec.interval) };
     first.saturating_add(ms(spec.timeout())).saturating_add(DELIVERY_MS).min(FRESH_MS)
 }
 
-/// An agent's newest observation of a target.
+/// An agent's latest observation of a target.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Look {
     pub agent: String,
-    /// When the present failures began. `None`: the target is healthy. Inconclusive observations
-    /// are left out.
+    /// When the current run of failures started, or `None` if the target is healthy. Inconclusive
+    /// observations are ignored.
     pub failing_since: Option<Timestamp>,
-    /// Since when the target is known to be healthy. `None`: it fails.
+    /// When the target became healthy, or `None` if it is failing.
     pub well_since: Option<Timestamp>,
     pub at: Timestamp,
 }
 
 impl Look {
-    /// The observation of `agent`. `answered`: when the newest confirmation was requested that it
-    /// answered with a success. A steady success is not stored anywhere else.
+    /// Creates an observation for `agent`.
+    ///
+    /// `confirmed_at` is the request time of the latest confirmation check that succeeded. It is
+    /// needed because successes on a steadily healthy target aren't stored anywhere else.
     pub fn of(agent: String, looked: LastObservation, answered: Option<Timestamp>) -> Self {
         let LastObservation { failing_since, well_since, at } = looked;
         let answered = answered.filter(|_| failing_since.is_none());
@@ -128,16 +137,16 @@ impl Look {
     }
 }
 
-/// The changes of trust, and of the incidents about it.
+/// Changes to which agents are trusted, and the resulting changes to incidents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    /// Agents that become distrusted.
+    /// IDs of the agents to distrust.
     pub lose: Vec<String>,
-    /// Agents that are trusted again.
+    /// IDs of the agents to trust again.
     pub regain: Vec<String>,
-    /// Incidents to open.
+    /// Faults that need a new incident.
     pub open: Vec<Fault>,
-    /// Incidents to resolve.
+    /// The kind and ID of each subject whose incident should be resolved.
     pub close: Vec<(SubjectKind, String)>,
 }
 
@@ -147,23 +156,23 @@ impl Plan {
     }
 }
 
-/// Why an agent, or all agents of a region, are distrusted.
+/// The evidence for distrusting an agent, or all agents in a region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fault {
     pub subject: SubjectKind,
     pub id: String,
-    /// Monitors that the subject sees fail and others see healthy.
+    /// Number of monitors that fail for the subject but are healthy for other agents.
     pub contradicted: u32,
-    /// Monitors of the subject that others check too.
+    /// Number of the subject's monitors that other agents also check.
     pub compared: u32,
-    /// How many of the contradicted targets have nothing in common.
+    /// Number of contradicted targets that are unrelated to each other.
     pub unrelated: u32,
-    /// When the first of the contradicted failures began.
+    /// When the earliest contradicted failure started.
     pub since: Option<Timestamp>,
 }
 
 impl Fault {
-    /// The fault as a sentence, without the subject's name.
+    /// Describes the fault as a phrase that follows the subject's name.
     pub fn sentence(&self) -> String {
         let sees = match self.subject {
             SubjectKind::Region => "its agents see",
@@ -173,7 +182,7 @@ impl Fault {
         format!("is distrusted: {sees} {count} monitors fail that other regions see healthy")
     }
 
-    /// The numbers behind it.
+    /// Describes the counts that justify distrusting the subject.
     pub fn arithmetic(&self) -> String {
         format!(
             "{} of {} monitors that others check too fail only for it; {} of these are unrelated",
@@ -182,7 +191,7 @@ impl Fault {
     }
 }
 
-/// Compares the agents at `now`.
+/// Compares the agents' observations at `now` and plans any changes of trust.
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let mut plan = Plan::default();
     let mut trusted: BTreeSet<&str> = input
@@ -191,6 +200,7 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
         .filter(|agent| agent.distrusted_at.is_none())
         .map(|agent| agent.id.as_str())
         .collect();
+
     let first = Comparison::new(input, &trusted, now);
     for agent in input.agents.iter().filter(|agent| agent.distrusted_at.is_none()) {
         if first.is_faulty(&agent.id) {
@@ -198,7 +208,9 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
             trusted.remove(agent.id.as_str());
         }
     }
-    // An agent that just became distrusted is no witness for the others.
+
+    // Compare again without the newly distrusted agents, so that they don't count as evidence about
+    // other agents.
     let then = Comparison::new(input, &trusted, now);
     for agent in &input.agents {
         let Some(at) = agent.distrusted_at else { continue };
@@ -206,6 +218,7 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
             plan.regain.push(agent.id.clone());
         }
     }
+
     let faulty = input
         .agents
         .iter()
@@ -219,13 +232,14 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
     plan
 }
 
-/// The incidents that should be open: one for each distrusted agent, or one for a region if all of
-/// its agents broke together. An agent that already has an incident keeps it.
+/// Returns the subjects that should have an open incident: each distrusted agent, or its region if
+/// all of the region's agents failed together. An agent that already has an incident keeps it.
 fn subjects(input: &Input, faulty: &BTreeSet<&str>) -> BTreeSet<(SubjectKind, String)> {
     let mut regions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for agent in &input.agents {
         regions.entry(&agent.region_id).or_default().push(&agent.id);
     }
+
     let mut wanted = BTreeSet::new();
     for (region, agents) in regions {
         let notified =
@@ -249,6 +263,7 @@ fn fault(input: &Input, (subject, id): &(SubjectKind, String), seen: &Comparison
         .flat_map(|tally| tally.compared())
         .filter(|seen| seen.contradicted)
         .collect();
+
     let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
     Fault {
         subject: *subject,

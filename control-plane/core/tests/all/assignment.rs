@@ -1,4 +1,4 @@
-//! Random fleets that change: what the assignment planner promises whatever happens.
+//! Tests the assignment planner's invariants, including on randomly changing fleets.
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{
@@ -45,7 +45,7 @@ fn monitor(n: u128, revision: i64, interval_ms: i64, regions: &[&str]) -> Monito
     }
 }
 
-/// Does to the input what the shell does to the database.
+/// Applies `plan` to `input`, as the scheduler would apply it to the database.
 fn apply(input: &mut Input, plan: &Plan) {
     for end in &plan.ends {
         let place = (end.monitor_id, end.region_id);
@@ -95,9 +95,11 @@ fn a_new_monitor_strikes_every_third_of_its_interval() {
         let due = assign.slots.due(assign.first_slot);
         assert!((1_002_001..=1_032_000).contains(&due.as_millis()), "{due}");
     }
+
     let anchors: BTreeSet<TimeDelta> =
         first.assigns.iter().map(|a| a.slots.anchor_ms % ms(10_000)).collect();
     assert_eq!(anchors.len(), 1, "equal but for multiples of a third");
+
     apply(&mut input, &first);
     assert!(plan(&input, ts(1_000_001)).is_empty());
 }
@@ -122,12 +124,14 @@ fn a_hand_over_goes_on_where_the_last_agent_ends() {
     let first = plan(&input, ts(1_000_000));
     apply(&mut input, &first);
     let before = first.assigns[0].clone();
+
     for agent in &mut input.agents {
         agent.complete_through = Some(ts(1_400_000));
         if agent.id == before.agent_id {
             agent.health = Health::Silent;
         }
     }
+
     let second = plan(&input, ts(1_500_000));
     assert_eq!((second.ends.len(), second.assigns.len()), (1, 1));
     let (end, next) = (&second.ends[0], &second.assigns[0]);
@@ -136,6 +140,7 @@ fn a_hand_over_goes_on_where_the_last_agent_ends() {
     assert_eq!(next.slots, before.slots);
     assert_ne!(next.agent_id, before.agent_id);
     assert_eq!(next.predecessor_through, Some(ts(1_400_000)));
+
     apply(&mut input, &second);
     for agent in &mut input.agents {
         agent.health = Health::Healthy;
@@ -177,14 +182,17 @@ fn a_lost_agent_keeps_what_nobody_else_can_take_and_a_barred_one_keeps_nothing()
     let first = plan(&input, ts(0));
     assert_eq!(first.assigns.len(), 1);
     apply(&mut input, &first);
+
     input.agents[0].health = Health::Silent;
     assert!(plan(&input, ts(100_000)).is_empty());
+
     input.monitors[0].revision = 2;
     let revised = plan(&input, ts(100_000));
     assert_eq!(
         revised.assigns[0].agent_id, "agent-0",
         "it hears of the new revision when it is back"
     );
+
     input.agents[0].health = Health::Barred;
     let barred = plan(&input, ts(100_000));
     assert_eq!((barred.ends.len(), barred.assigns.len()), (1, 0));
@@ -196,10 +204,12 @@ fn what_is_out_of_scope_ends() {
     let mut input = three_regions();
     let first = plan(&input, ts(0));
     apply(&mut input, &first);
+
     input.monitors[0].regions = BTreeSet::from(["region-1".to_owned()]);
     let rescoped = plan(&input, ts(100_000));
     assert_eq!(rescoped.ends.len(), 2);
     assert!(rescoped.ends.iter().all(|end| end.reason == Reason::OutOfScope));
+
     input.monitors[0].enabled = false;
     assert_eq!(plan(&input, ts(100_000)).ends.len(), 3);
     input.monitors.clear();
@@ -219,28 +229,32 @@ fn nobody_waits_until_a_clock_that_was_set_back_is_as_late_again() {
         apply(&mut after, plan);
         assert!(hyperverge_control_core::assignment::plan(&after, ts(now)).is_empty());
     };
-    // Given out ahead of time, and still held.
+
+    // An assignment made while the clock was ahead is still active.
     let mut held = three_regions();
     let first = plan(&held, ts(ahead));
     apply(&mut held, &first);
     let again = plan(&held, ts(now));
     assert!(again.assigns.iter().all(|assign| assign.reason == Reason::ClockSetBack));
     begins_now(&held, &again);
-    // Held, but its agent is lost.
+
+    // The assignment is still active, but its agent is offline.
     let mut lost = held.clone();
     for agent in &mut lost.agents {
         let has_it = lost.current.iter().any(|current| current.agent_id == agent.id);
         agent.health = if has_it { Health::Silent } else { Health::Healthy };
     }
     begins_now(&lost, &plan(&lost, ts(now)));
-    // Ended ahead of time.
+
+    // The assignment ended while the clock was ahead.
     let mut ended = held.clone();
     ended.monitors[0].enabled = false;
     let end = plan(&ended, ts(ahead + 60_000));
     apply(&mut ended, &end);
     ended.monitors[0].enabled = true;
     begins_now(&ended, &plan(&ended, ts(now)));
-    // A second or two are waited for instead.
+
+    // A clock change of a second or two doesn't trigger a reassignment.
     let mut soon = three_regions();
     let first = plan(&soon, ts(now + 2_000));
     apply(&mut soon, &first);
@@ -301,7 +315,8 @@ proptest! {
         let mut input = Input::default();
         let mut revisions = [1; 3];
         let mut now = 1_700_000_000_000;
-        // What was given out, by place and revision: (first, last or open) in order.
+        // Assigned slot ranges in order, keyed by monitor, region and revision. Each is
+        // `(first slot, last slot if ended, anchor)`.
         type Span = (i64, Option<i64>, i64);
         let mut owned: BTreeMap<(MonitorId, RegionId, i64), Vec<Span>> = BTreeMap::new();
         for round in &rounds {
@@ -367,8 +382,10 @@ fn a_monitor_is_mute_when_those_who_have_nobody_could_make_a_quorum() {
     let first = plan(&input, ts(1_000_000));
     assert_eq!(monitors_without_votes(&input, &first), nobody);
     apply(&mut input, &first);
+
     let unreadable = Input { monitors: Vec::new(), ..input.clone() };
     assert_eq!(monitors_without_votes(&unreadable, &plan(&unreadable, ts(1_200_000))), monitor_1);
+
     let bar = |input: &mut Input, region: u128| {
         let region = RegionId::from_u128(100 + region);
         for agent in input.agents.iter_mut().filter(|agent| agent.region_id == region) {
@@ -385,13 +402,15 @@ fn a_monitor_is_mute_when_those_who_have_nobody_could_make_a_quorum() {
         nobody,
         "two of three can tell, so it rests"
     );
-    // One of the two that are left lost its vote: what is said then says nothing.
+
+    // Distrusting one of the two remaining regions leaves too few votes.
     let mut doubted = input.clone();
     for agent in &mut doubted.agents {
         agent.distrusted = agent.region_id == RegionId::from_u128(101);
     }
     assert_eq!(monitors_without_votes(&doubted, &Plan::default()), monitor_1);
-    // Regions that join a set of every one and have nobody outweigh those that have.
+
+    // New regions without agents join the `*` wildcard and outnumber the regions that have agents.
     let mut grown = input.clone();
     grown.regions.extend([region(3), region(4)]);
     assert_eq!(monitors_without_votes(&grown, &plan(&grown, ts(1_510_000))), monitor_1);

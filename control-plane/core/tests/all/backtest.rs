@@ -1,5 +1,4 @@
-//! What is stored, decided upon again: by the present policy as it was, by
-//! another as it would have been.
+//! Tests for replaying stored results under the current policy or a proposed policy.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -37,7 +36,7 @@ fn spec(policy: serde_json::Value) -> MonitorSpec {
     MonitorSpec::from_json(json.to_string().as_bytes()).unwrap()
 }
 
-/// Three regions, each with its agent from the beginning.
+/// Builds a history with three regions, each of which has had an agent from the start.
 fn history(arrivals: Vec<Arrival>) -> History {
     let place = |(index, name): (usize, &&str)| Place {
         id: region(index),
@@ -57,6 +56,7 @@ fn history(arrivals: Vec<Arrival>) -> History {
         ended_at: None,
         predecessor_through: None,
     };
+
     History {
         revisions: vec![Revision {
             number: 1,
@@ -71,7 +71,7 @@ fn history(arrivals: Vec<Arrival>) -> History {
     }
 }
 
-/// What the region saw of the slot (from 0); it arrives 100 ms after it was due.
+/// Builds a region's result for a zero-based slot, arriving 100 ms after the slot was due.
 fn seen(index: usize, slot: i64, outcome: Outcome) -> Arrival {
     let due = (FIRST_SLOT + slot) * INTERVAL_MS;
     let reason = match outcome {
@@ -97,7 +97,8 @@ fn seen(index: usize, slot: i64, outcome: Outcome) -> Arrival {
     }
 }
 
-/// One line for each region: `.` success, `x` failure, `p` policy, space: nothing arrives.
+/// Parses one pattern per region, where `.` is a success, `x` a failure, `p` a policy violation and
+/// a space is a missing result.
 fn story(lines: [&str; 3]) -> Vec<Arrival> {
     let mut arrivals = Vec::new();
     for (index, line) in lines.iter().enumerate() {
@@ -200,6 +201,7 @@ fn the_four_differences() {
         let compared = compare(&outages(lines, policy), &sent);
         compared.into_iter().map(|line| (line.difference, line.why)).collect()
     };
+
     let everywhere = ["..xx.....", "..xx.....", "..xx....."];
     let somewhere = ["..xx.....", "..xx.....", "........."];
     assert_eq!(differences(everywhere, json!({}))[0].0, Difference::Same);
@@ -238,6 +240,7 @@ fn a_report_says_what_it_cannot_know() {
         group_wait_ms: ms(GROUP_WAIT_MS),
     };
     let read = Read { results: 8, undated: 2, first_at: Some(ts(BEGIN)), ..Read::default() };
+
     let answer = report(&question, &past, Vec::new(), read);
     let said = answer.unknown.join("\n");
     for words in ["from us.", "confirmation", "Silences", "2 results without a known time"] {
@@ -255,9 +258,11 @@ fn marks_and_forgotten_batches_keep_an_agent_fresh() {
         received_at: ts(late),
         through: ts(late),
     });
+
     let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
     replay.go_through(ts(late));
     assert_eq!(replay.evaluation().unwrap().silent, 3);
+
     past.marks = marks.collect();
     let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
     replay.go_through(ts(late));
@@ -273,7 +278,7 @@ fn line() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    /// Skipping what is steady changes nothing: looking at every moment finds the same.
+    /// Skipping unchanged evaluations must give the same results as evaluating at every step.
     #[test]
     fn nothing_is_overlooked_between_moments(
         ap in line(), eu in line(), us in line(), fail_after in 1u32..4, recover_after in 1u32..4,
@@ -295,8 +300,8 @@ proptest! {
         }
     }
 
-    /// The same policy against itself differs in nothing, and no page is sent
-    /// without a quorum.
+    /// Comparing a policy with itself shows no differences, and no notification is sent without a
+    /// quorum.
     #[test]
     fn the_same_policy_is_the_same(ap in line(), eu in line(), us in line()) {
         let found = outages([&ap, &eu, &us], json!({}));
@@ -309,7 +314,7 @@ proptest! {
             prop_assert!(outage.resolved_at.is_none_or(|at| at >= outage.opened_at));
         }
         for pair in found.windows(2) {
-            // Only an outage opens beside a warning that people know.
+            // Incidents may only overlap when an outage opens during an announced warning.
             let is_warning = pair[0].verdict == Verdict::Degraded && pair[0].paged_at().is_some();
             let is_beside = is_warning && pair[1].verdict == Verdict::Down;
             let is_after = pair[0].resolved_at.is_some_and(|at| at <= pair[1].opened_at);
@@ -326,6 +331,7 @@ fn a_target_that_flaps_is_one_outage_that_settles() {
     assert_eq!(found.len(), 2, "the fourth turn is held: {found:?}");
     let over = found[1].resolved_at.unwrap();
     assert_eq!(over, ts(due(21) + 102 + 300_000), "well for five minutes without a break");
+
     let never = outages([&signs, &signs, &signs], json!({ "flap": { "changes": 0 } }));
     assert_eq!(never.len(), 5);
 }

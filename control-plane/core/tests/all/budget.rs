@@ -1,4 +1,5 @@
-//! Uptime and budget equal a calculation second by second, across clock changes and month ends.
+//! Checks uptime and error budgets against a second-by-second reference model, across DST changes
+//! and month boundaries.
 
 use crate::units::ts;
 use crate::uptime::any_verdict;
@@ -17,15 +18,15 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 const DAY: usize = 86_400;
-/// Seconds of a history. It begins a day before its month.
+/// Length of a generated history, which starts one day before the month under test.
 const LENGTH: usize = 33 * DAY;
-/// Months with their start and their length in minutes.
+/// Months to test, each with its time zone, start time and length in minutes.
 const MONTHS: [(&str, &str, usize); 6] = [
     ("Europe/Berlin", "2026-03-01T00:00:00+01:00", 31 * 1_440 - 60),
     ("Europe/Berlin", "2026-10-01T00:00:00+02:00", 31 * 1_440 + 60),
     ("America/New_York", "2026-11-01T00:00:00-04:00", 30 * 1_440 + 60),
     ("Australia/Lord_Howe", "2026-04-01T00:00:00+11:00", 30 * 1_440 + 30),
-    // The clock skipped the first midnight of this month.
+    // A DST change skipped midnight on the first day of this month.
     ("America/Asuncion", "2023-10-01T01:00:00-03:00", 31 * 1_440 - 60),
     ("Asia/Kathmandu", "2028-02-01T00:00:00+05:45", 29 * 1_440),
 ];
@@ -33,7 +34,7 @@ const MONTHS: [(&str, &str, usize); 6] = [
 #[derive(Debug, Clone)]
 struct History {
     verdicts: BTreeMap<usize, Option<Verdict>>,
-    /// Maintenance, exclusions, added outages.
+    /// Maintenance windows, excluded periods and manually added outages, in that order.
     spans: [Vec<Range<usize>>; 3],
     selected: Range<usize>,
 }
@@ -47,8 +48,8 @@ fn any_history() -> impl Strategy<Value = History> {
 }
 
 impl History {
-    /// A number for each second. Of several monitors the highest counts: 3 and 4 are good, 5 is an
-    /// outage without data, and 6 is bad.
+    /// Returns a state code for each second: 3 and 4 are uptime, 5 is an outage without data and 6
+    /// is downtime. When monitors are combined, the highest code wins.
     fn seconds(&self, counts_maintenance: bool) -> Vec<u8> {
         let mut seconds = Vec::new();
         let mut present = 0;
@@ -63,6 +64,7 @@ impl History {
             });
         }
         seconds.resize(LENGTH, present);
+
         let [maintenance, excluded, added] = &self.spans;
         for span in maintenance.iter().filter(|_| !counts_maintenance).chain(excluded) {
             seconds[span.clone()].iter_mut().filter(|it| **it > 0).for_each(|it| *it = 2);
@@ -87,6 +89,7 @@ impl History {
                 reason: String::new(),
             })
         });
+
         let past = MonitorPast {
             record: Timeline::of(&changes).with_unresolved(),
             maintenance: self.spans[0].iter().map(time).collect(),
@@ -156,6 +159,7 @@ fn month_and_its_days_follow_the_clock() {
             (spec.range(start - TimeDelta::MILLISECOND).end, spec.range(month.end).start),
             (start, month.end)
         );
+
         let days = Calendar::new(Some(zone)).days(&month);
         assert_eq!(days.len(), (minutes + 60) / 1_440, "{zone}");
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Which time is slow, and which bad time wakes people.
+//! Tests for latency SLOs and burn rate alerts.
 
 use crate::units::{ms, ts, us};
 use hyperverge_control_core::latency::Timing;
@@ -13,8 +13,10 @@ use std::ops::Range;
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const NOW: Timestamp = Timestamp::from_millis(100_000 * MINUTE.as_millis());
 
-/// Each region checks once a minute: `.` fast, `s` slow, `x` failed, and a space not at all.
-/// Returns the minutes of streaks, of scattered slow checks, and of fast ones.
+/// Returns the minutes spent in slow streaks, in isolated slow checks and in fast checks.
+///
+/// Each region's pattern has one character per minute: `.` for fast, `s` for slow, `x` for failed
+/// and a space for no check.
 fn slow_minutes(regions: &[&str]) -> (i64, i64, i64) {
     let spec = json!({ "name": "m", "target": "https://example.com/", "interval": "1m" });
     let rule = SlowRule::new(
@@ -30,6 +32,7 @@ fn slow_minutes(regions: &[&str]) -> (i64, i64, i64) {
         });
         rule.region(&Vec::from_iter(timings), NOW)
     };
+
     let time = rule.monitor(regions.iter().map(region).collect(), &(ts(0)..NOW)).spent(ts(0)..NOW);
     (time.down / MINUTE, time.degraded / MINUTE, time.up / MINUTE)
 }
@@ -67,13 +70,15 @@ fn few_scattered_slow_checks_use_budget_and_wake_nobody() {
         };
         member.selected.push(ts(0)..NOW);
         member.past.record = record;
+
         let past = ObjectivePast::of(&spec, member, NOW);
         assert_eq!(past.corrected.spent(ts(0)..NOW).down, checks * MINUTE);
         assert_eq!(past.recent.burn(spec.target, NOW).map(|burn| burn.rule.severity), alert);
     }
 }
 
-/// `outages` are how many minutes ago each ended, and its seconds.
+/// Returns the severity of the burn rate alert for `outages`, each given as
+/// `(minutes since it ended, duration in seconds)`.
 fn alert(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option<Severity> {
     let spec: ObjectiveSpec =
         serde_json::from_value(json!({ "name": "o", "target": 99.9 })).expect("an objective");
@@ -91,11 +96,13 @@ fn alert(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option
         is_open: false,
         is_unrecovered: false,
     };
+
     let mut member =
         MemberPast { incidents: times.iter().map(incident).collect(), ..MemberPast::default() };
     member.selected.push(ts(0)..NOW);
     member.past.record = Timeline::from_iter([(ts(0), State::Up)]).covered(&times, State::Down);
     member.suppressed.extend(times.into_iter().filter(|_| is_silenced));
+
     ObjectivePast::of(&spec, member, NOW)
         .recent
         .burn(spec.target, NOW)

@@ -1,8 +1,8 @@
-//! The colour of links on a status page.
+//! Tests the contrast of link colours on status pages.
 
 use hyperverge_control_core::status_page::Colour;
 
-/// The luminance of WCAG 2.0, with its allowance for glare.
+/// Returns the WCAG 2.0 relative luminance plus the 0.05 allowance for flare.
 fn brightness(Colour(channels): Colour) -> f64 {
     let linear = |c: f64| if c <= 0.03928 { c / 12.92 } else { ((c + 0.055) / 1.055).powf(2.4) };
     let weighted = channels.into_iter().zip([0.2126, 0.7152, 0.0722]);

@@ -1,4 +1,4 @@
-//! Streaks, views and votes.
+//! Tests for streak counting, region states and quorum voting.
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{Slots, seat_names};
@@ -36,7 +36,8 @@ fn sight(slot: i64, outcome: Outcome) -> SlotReport {
     })
 }
 
-/// The states after each of `outcomes`, one slot apart, of a region that was steadily up.
+/// Feeds `outcomes` to a healthy region in consecutive slots, and returns the region's state after
+/// each.
 fn states(outcomes: &[Outcome]) -> Vec<RegionState> {
     let newest = Newest { slot: 99, started_at: ts(99 * STEP_MS) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
@@ -108,6 +109,7 @@ fn confirmation_checks_count_once_and_take_no_slot() {
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
     let step = |track: &mut StreakCounter, step: SlotReport| track.step(&step, ts(115_000));
     let fail = Outcome::Fail;
+
     assert_eq!(
         step(&mut track, confirmation(1, 1, ts(99_999), fail)),
         Taken::History,
@@ -124,10 +126,13 @@ fn confirmation_checks_count_once_and_take_no_slot() {
     let row = track.clone().into_row().unwrap();
     assert_eq!((row.state, row.since), (RegionState::Down, Some(ts(102_000))));
     assert_eq!((row.newest_slot, row.newest_at), (10, Some(ts(103_000))));
+
     assert_eq!(step(&mut track, confirmation(2, 1, ts(104_000), Outcome::Ok)), Taken::Counted);
-    // The slot's own check comes after bursts that ran while its predecessor was newest.
+    // A slot's scheduled check still counts after confirmation checks that ran during the previous
+    // slot.
     assert_eq!(step(&mut track, sight(11, Outcome::Ok)), Taken::Counted);
     assert_eq!(track.into_row().unwrap().state, RegionState::Up);
+
     let mut steady = StreakCounter::new(1, POLICY, None, Some(newest));
     assert_eq!(step(&mut steady, confirmation(1, 1, ts(102_000), Outcome::Ok)), Taken::Counted);
     assert_eq!(steady.into_row(), None, "steady success writes no row");
@@ -139,9 +144,11 @@ fn what_comes_together_counts_in_the_order_of_its_starts() {
     let own = CheckReport { started_at: ts(110_400), ..own };
     let confirmation = Some(ConfirmationMark { id: ConfirmationId::from_u128(1), index: 2 });
     let asked = CheckReport { confirmation, started_at: ts(110_300), ..own.clone() };
-    // The slot was due before both, and its own check began after the burst's.
+    // Both checks belong to the same slot, and the scheduled check started after the confirmation
+    // check.
     let mut steps = [SlotReport::Check(own), SlotReport::Check(asked)];
     steps.sort_by_key(SlotReport::order);
+
     let newest = Newest { slot: 10, started_at: ts(100_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
     let all: Vec<_> = steps.iter().map(|step| track.step(step, ts(111_000))).collect();
@@ -166,13 +173,16 @@ fn a_gap_or_another_revision_ends_a_streak() {
         message: None,
         failure: None,
     };
+
     let mut near = StreakCounter::new(1, POLICY, Some(row.clone()), None);
     near.step(&sight(19, Outcome::Fail), ts(190_000));
     assert_eq!(near.into_row().unwrap().state, RegionState::Down);
+
     let mut far = StreakCounter::new(1, POLICY, Some(row.clone()), None);
     far.step(&sight(20, Outcome::Fail), ts(200_000));
     let after = far.into_row().unwrap();
     assert_eq!((after.state, after.failures), (RegionState::Unknown, 1));
+
     let mut other = StreakCounter::new(2, POLICY, Some(row), None);
     other.step(&sight(11, Outcome::Fail), ts(110_000));
     assert_eq!(other.into_row().unwrap().failures, 1);
@@ -224,7 +234,8 @@ fn nobody_looked_is_never_up() {
     assert_eq!(judged(&seat(Some(99_999), None), 100_000), unknown("pending"));
     assert_eq!(judged(&seat(Some(100_000), None), 190_000), (RegionState::Up, None));
     assert_eq!(judged(&seat(Some(100_000), None), 190_001), unknown("silent"));
-    // A successor's first slot is not due yet, but the agent before had looked.
+
+    // After a handover, the previous agent's results count until the new agent's first slot is due.
     let mut handed = seat(Some(99_999), None);
     handed.held.as_mut().unwrap().predecessor_through = Some(ts(95_000));
     assert_eq!(judged(&handed, 100_000), (RegionState::Up, None));
@@ -248,6 +259,7 @@ fn missed_slots_make_a_region_unknown_once_the_last_look_is_stale() {
     let at = |now| judged(&seat(Some(now), row.clone()), now);
     assert_eq!(at(190_000), (RegionState::Up, None));
     assert_eq!(at(190_001), (RegionState::Unknown, Some("missed".into())));
+
     track.step(&sight(26, Outcome::Ok), ts(260_000));
     let row = track.into_row();
     assert_eq!(judged(&seat(Some(260_000), row), 260_000).0, RegionState::Up);
@@ -264,8 +276,15 @@ fn seats_are_what_the_specification_names() {
 
 fn region(state: RegionState, since: Option<i64>) -> RegionView {
     let reason = (state == RegionState::Down).then(|| "status".to_owned());
-    RegionView { region: "r".into(), region_id: None, state, since: since.map(ts), reason, message: None,
-        failure: None }
+    RegionView {
+        region: "r".into(),
+        region_id: None,
+        state,
+        since: since.map(ts),
+        reason,
+        message: None,
+        failure: None,
+    }
 }
 
 #[test]
@@ -290,8 +309,10 @@ fn verdicts_scopes_and_when_they_began() {
         let judged = evaluate(regions, Quorum::Majority);
         assert_eq!((judged.verdict, judged.scope), (verdict, scope), "{states:?}");
     }
+
     let began = [region(D, Some(30)), region(D, Some(10)), region(D, Some(20))];
     assert_eq!(evaluate(began.to_vec(), Quorum::Majority).since, Some(ts(20)));
+
     let dark = [U, U, O, D].map(|state| region(state, (state != O).then_some(10)));
     let mut dark = dark.to_vec();
     (dark[0].since, dark[1].since) = (Some(ts(30)), Some(ts(20)));
@@ -300,6 +321,7 @@ fn verdicts_scopes_and_when_they_began() {
         Some(ts(30)),
         "two silent and one down of 3"
     );
+
     let back = [region(D, Some(5)), region(O, Some(70)), region(O, None)];
     assert_eq!(evaluate(back.to_vec(), Quorum::Majority).since, Some(ts(70)));
 }
@@ -323,7 +345,9 @@ fn what_each_quorum_needs() {
                 (needed, verdict),
                 "{quorum:?}, {down} down"
             );
-            // A seat that casts no vote may be down, and counts for nothing until then.
+
+            // A region without data casts no vote, but the verdict is unknown if its vote could
+            // complete the quorum.
             let mut dark: Vec<RegionView> = (0..4).map(state).collect();
             dark[3].state = U;
             let votes = down.min(3);
@@ -353,6 +377,7 @@ fn what_casts_no_vote_does_not_say_why_a_region_is_down() {
     for (slot, outcome) in (100..).zip([Fail, Fail, Policy]) {
         track.step(&sight(slot, outcome), ts(slot * STEP_MS));
     }
+
     let now = 102 * STEP_MS;
     let mut seat = seat(Some(now), track.into_row());
     seat.held.as_mut().unwrap().first_slot = 90;

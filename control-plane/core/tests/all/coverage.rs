@@ -1,4 +1,4 @@
-//! Maintenance applies by the names and labels of its time.
+//! Tests that maintenance windows match the names and labels that a monitor had at the time.
 
 use crate::units::ts;
 use hyperverge_control_core::notification::Labels;
@@ -53,7 +53,8 @@ fn successor_follows_several_renames() {
 }
 
 proptest! {
-    /// Three monitors take free names, also several in one ms. The truth is noted at each ms.
+    /// Randomly renames three monitors to unused names, sometimes several times per millisecond,
+    /// and compares the computed coverage with what matched at each millisecond.
     #[test]
     fn past_equals_what_matched_at_each_moment(
         listed in prop::sample::subsequence(NAMES.to_vec(), 1..4),

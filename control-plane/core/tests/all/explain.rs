@@ -1,4 +1,4 @@
-//! Decisions asked again, votes in words, and the sentence of a moment.
+//! Tests for replaying stored decisions, and for the text that explains votes and notifications.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -67,7 +67,7 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
     }
 }
 
-/// A change with its evidence, as the store keeps them.
+/// Combines a change and its evidence into the event that would be stored.
 fn stored<'a>(change: &'a Change, evidence: &'a Value) -> Stored<'a> {
     Stored {
         kind: change.kind().as_str(),
@@ -114,7 +114,7 @@ fn state() -> impl Strategy<Value = RegionState> {
 }
 
 proptest! {
-    /// What was decided once is decided again from what is stored of it.
+    /// Replaying a decision from its stored evidence gives the same result.
     #[test]
     fn a_stored_decision_is_made_again(
         states in proptest::collection::vec(state(), 1..6),
@@ -168,7 +168,9 @@ fn endings_and_silences_are_decided_again_too() {
     let settings = liveness::Settings::default();
     let region = liveness::plan(&fleet, settings, NOW).silent.remove(0);
     let change = follow(None, region_offline("shop", &region, ms(5_000), NOW), NOW).unwrap();
-    // Of a region with more agents than are stored, those heard last are enough.
+
+    // If a region has too many agents to store, the agents with the latest heartbeats are enough to
+    // replay the decision.
     for limit in [1, 2] {
         let (part, left_out) = fleet.about(RegionId::nil(), limit);
         let asked = |silent: &SilentRegion| {
@@ -193,6 +195,7 @@ fn what_another_version_wrote_is_unknown_and_no_failure() {
         let again = decided_again(&stored(&change, &evidence));
         assert_eq!((again.result, again.with[0].as_str()), (Replayed::Unknown, "unknown evidence"));
     }
+
     let kept = evidence(&asked, &change);
     let kinds = [
         ("foretold", Replayed::Unknown),
@@ -204,6 +207,7 @@ fn what_another_version_wrote_is_unknown_and_no_failure() {
         let again = decided_again(&Stored { kind, ..stored(&change, &kept) });
         assert_eq!(again.result, result, "{kind}");
     }
+
     let odd = json!({ "input": { "candidates": "none" }, "plan": {} });
     let again = decided_again(&Stored { kind: "paged", ..stored(&change, &odd) });
     assert_eq!(again.result, Replayed::Unknown);
@@ -241,7 +245,7 @@ fn shop() -> MonitorSpec {
     MonitorSpec::from_json(json.to_string().as_bytes()).unwrap()
 }
 
-/// The sentence about a monitor whose regions have these states.
+/// Returns the explanation for a monitor whose regions are in the given states.
 fn why(states: &[RegionState], notified: NotificationState<'_>) -> String {
     let (spec, evaluation) = (shop(), vote(states));
     let (spec, evaluation) = (Some(&spec), Some(&evaluation));
@@ -285,7 +289,7 @@ fn a_moment_says_why_nobody_was_notified() {
     }
 }
 
-/// Their notifications have low priority, and still go to the monitor's channels.
+/// These notifications are low-priority, but are still sent to the monitor's channels.
 #[test]
 fn people_are_notified_of_a_monitor_that_is_degraded_or_has_too_little_data() {
     use RegionState::{Degraded, Down, Unknown, Up};
@@ -328,6 +332,7 @@ fn headline_describes_incident_in_one_sentence() {
         notices: &[notice, dead],
         nobody: None,
     };
+
     let said = incident_headline(&input);
     for words in [
         "was detected 20s later",
@@ -336,18 +341,21 @@ fn headline_describes_incident_in_one_sentence() {
     ] {
         assert!(said.contains(words), "{words}: {said}");
     }
+
     let with = |settled_at| NoticeStands { through: Some("gateway"), settled_at, ..notice };
     let notices = [with(Some(NOW + ms(6_000))), with(Some(NOW - ms(90_000)))];
     input.notices = &notices;
     let said = incident_headline(&input);
     assert!(said.contains("on-call was notified with gateway 26s after it began"), "{said}");
     assert!(said.contains("on-call was notified of gateway before it began"), "{said}");
+
     let quiet = [NoticeStands { quiet: true, ..notice }];
     (input.notices, input.nobody) = (&quiet, Some("suppressed by the silence deploy"));
     let said = incident_headline(&input);
     let words = "on-call was notified 26s after it began; nobody was notified that it was down \
                  (suppressed by the silence deploy)";
     assert!(said.contains(words), "{said}");
+
     (input.notices, input.nobody) = (&[], Some("no route names it"));
     assert!(incident_headline(&input).contains("nobody was notified (no route names it)"));
 }

@@ -1,4 +1,4 @@
-//! Which patterns of failed checks are a failure rate.
+//! Tests which patterns of failed checks are detected as a high failure rate.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,12 +14,13 @@ const INTERVAL: i64 = 30_000;
 const MINUTE: i64 = 60_000;
 const MONTH: i64 = 30 * 24 * 60 * MINUTE;
 
-/// Three regions that check every 30 s, with the extra checks that the control plane asks for.
+/// Simulates three regions that check every 30 s, plus the confirmation checks that the control
+/// plane requests.
 struct Fleet {
     rule: RateRule,
     recent: RecentChecks,
     confirmed_at: i64,
-    /// When rates began and ended.
+    /// The times at which a high failure rate started or ended.
     changes: Vec<i64>,
 }
 
@@ -79,7 +80,8 @@ impl Fleet {
     }
 }
 
-/// Fails this many checks of a thousand, by a linear congruential generator.
+/// Returns a closure that reports `per_mille` failures per thousand calls, using a linear
+/// congruential generator.
 fn by_chance(thousandths: u64, mut state: u64) -> impl FnMut() -> bool {
     move || {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);

@@ -1,4 +1,4 @@
-//! Local time: the hours of routes, and the times in messages.
+//! Tests time zone handling in routes' active hours and in notification messages.
 
 use crate::units::ts;
 use hyperverge_control_core::notification::route::Route;
@@ -27,7 +27,7 @@ fn since(hours: Value, now: &str) -> Option<String> {
 #[test]
 fn night_belongs_to_the_day_on_which_it_begins() {
     let night = json!([{ "on": ["saturday"], "from": "22:00", "until": "6:00", "time_zone": "europe/berlin" }]);
-    // The clocks go back in this night.
+    // Daylight saving time ends during this night.
     for (now, wanted) in [
         ("2026-10-24T19:59:59Z", None),
         ("2026-10-24T20:00:00Z", Some("2026-10-24T20:00:00Z")),

@@ -1,4 +1,4 @@
-//! The life of one incident under any sequence of evaluations.
+//! Tests an incident's lifecycle across sequences of evaluations.
 
 use crate::units::{ms, ts};
 use RegionState::{Degraded as G, Down as D, Unknown as U, Up as O};
@@ -59,11 +59,12 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
     }
 }
 
-/// What the store makes of a change.
+/// Applies `change` as the store would, returning the incident if it is still open.
 fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
     if change.kind() == EventKind::Resolved {
         return None;
     }
+
     let widest = open.and_then(|open| open.widest_down);
     let down = (change.verdict == Verdict::Down).then_some(change.scope);
     let opens = change.intent.is_some_and(|it| it.kind == NoticeKind::Opened && !it.quiet);
@@ -85,21 +86,21 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
     })
 }
 
-/// What the correlator makes of it: what is down is told as it stands.
+/// Simulates the correlator by marking a pending outage as announced.
 fn notified(open: &mut Open) {
     let is_due = open.verdict == Verdict::Down && open.phase != OutagePhase::None;
     open.phase = OutagePhase::new(open.is_announced() || is_due, None);
 }
 
-/// A monitor's incidents from one evaluation to the next, told at once.
+/// Tracks a monitor's incident across evaluations, sending notifications immediately.
 #[derive(Default)]
 struct Life {
     open: Option<Open>,
     turns: Vec<Turn>,
     settle_until: Option<i64>,
-    /// Nobody is told yet.
+    /// Whether notifications are currently suppressed.
     silenced: bool,
-    /// What a channel holds.
+    /// The level of the last alert sent to the channel.
     known: Option<Level>,
 }
 
@@ -117,6 +118,7 @@ impl Life {
         if let Some(change) = &planned.change {
             self.open = apply(self.open.as_ref(), change, now);
         }
+
         if let Some(open) = &mut self.open {
             match self.silenced {
                 true if open.phase == OutagePhase::Due => open.phase = OutagePhase::Suppressed,
@@ -201,6 +203,7 @@ fn rest_of_an_unconfirmed_outage_does_not_flap() {
             (apply(life.open.as_ref(), &change, now.as_millis()), planned.turns);
         change.kind()
     };
+
     assert_eq!(step(&[D, U], ts(3 * MINUTE)), EventKind::Widened);
     assert_eq!(step(&[D, O], ts(4 * MINUTE)), EventKind::Resolved);
     assert_eq!(step(&[D, O], ts(4 * MINUTE)), EventKind::Opened);
@@ -225,14 +228,17 @@ fn it_began_with_the_quorum_and_not_with_the_first_region() {
         regions.iter_mut().zip(times).for_each(|(region, time)| region.since = time.map(ts));
         evaluate(regions, Quorum::Majority)
     };
+
     let local = plan(&input(None, at([Some(1_000), None, None])), ts(2_000)).change.unwrap();
     let open = apply(None, &local, 2_000);
     assert_eq!(local.started_at, ts(1_000));
+
     let later = DAY + 2_000;
     let wide = at([Some(1_000), Some(DAY), Some(DAY + 1_000)]);
     let wide = plan(&input(open.clone(), wide), ts(later)).change.unwrap();
     assert_eq!(wide.started_at, ts(DAY), "when the second region of two that are needed failed");
     assert!(wide.reasons.iter().any(|reason| reason.contains("23h 59m")), "{:?}", wide.reasons);
+
     let mut open = apply(open.as_ref(), &wide, later).unwrap();
     notified(&mut open);
     let narrow = plan(&input(Some(open.clone()), at([Some(1_000), None, None])), ts(later + 1));
@@ -246,7 +252,8 @@ fn it_began_with_the_quorum_and_not_with_the_first_region() {
 fn global_scope_notifies_unless_it_was_notified_before() {
     let mut life = Life::default();
     life.see(&[D, D, O], 0);
-    // The notice goes out as it narrows again.
+    // Simulate an outage that was briefly global, but had narrowed again when its notification was
+    // sent.
     let mut open = life.open.clone().unwrap();
     open.widest_down = Some(Scope::Global);
     life.open = Some(open);
@@ -301,7 +308,7 @@ fn one_region_then_all_then_none() {
 fn only_a_region_that_failed_can_end_its_incident() {
     let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
     assert_eq!(ask(Some(local.clone()), &[U, O, O], 300_000), None);
-    // Of who did not see it fail nobody asks whether it is well.
+    // Missing data from a region that never failed doesn't block the recovery.
     let over = ask(Some(local), &[O, U, O], 300_000).unwrap();
     assert!(over.summary.starts_with("shop is up again"), "{}", over.summary);
 
@@ -341,11 +348,13 @@ fn a_paged_incident_that_becomes_global_says_so_once() {
     let mut open = apply(None, &first, 0).unwrap();
     let while_waiting = ask(Some(open.clone()), &[D, D, D], 1).unwrap();
     assert_eq!(while_waiting.intent, None, "the opening will tell it");
+
     notified(&mut open);
     let wider = ask(Some(open.clone()), &[D, D, D], 1).unwrap();
     assert_eq!(wider.intent.unwrap().kind, NoticeKind::Widened);
     let mut open = apply(Some(&open), &wider, 1).unwrap();
     notified(&mut open);
+
     let narrower = ask(Some(open.clone()), &[D, D, O], 2).unwrap();
     assert_eq!((narrower.kind(), narrower.intent), (EventKind::Narrowed, None));
     let open = apply(Some(&open), &narrower, 2).unwrap();
@@ -412,7 +421,8 @@ fn day_of_flapping_notifies_a_few_times() {
         notices.extend(life.notified_of(&states, minute * MINUTE));
     }
     assert_eq!(notices.len(), 3, "{notices:?}");
-    // Nor does it settle by being well for a while and not known for the rest.
+
+    // Time without data doesn't count towards the settle period.
     life.see(&[D, D, D], DAY);
     let well = DAY + MINUTE;
     life.see(&[O, O, O], well);
@@ -462,20 +472,22 @@ fn what_only_a_faulty_agent_saw_is_withdrawn_unless_people_were_paged() {
     let first = plan(&input(None, any.clone()), ts(0)).change.unwrap();
     assert_eq!(first.verdict, Verdict::Down);
     let open = apply(None, &first, 0).unwrap();
+
     any.regions[0].state = U;
     any.regions[0].reason = Some("discredited".into());
     let after = evaluate(any.regions, Quorum::Any);
     assert_eq!(after.verdict, Verdict::Unknown);
     let withdrawn = plan(&input(Some(open.clone()), after.clone()), ts(1_000)).change.unwrap();
     assert_eq!((withdrawn.kind(), withdrawn.intent.unwrap().quiet), (EventKind::Resolved, true));
+
     let paged = Open { phase: OutagePhase::Announced, ..open };
     assert_eq!(plan(&input(Some(paged), after), ts(1_000)).change, None);
 }
 
 proptest! {
-    /// Whatever the regions say and whenever the correlator runs: nobody is told
-    /// of an incident without a quorum, everybody told of one hears its end, and
-    /// each incident opens and ends at most once.
+    /// For any region states and correlator timing, no outage is announced without a quorum, every
+    /// announced outage gets a recovery notification, and each incident opens and resolves at most
+    /// once.
     #[test]
     fn recipients_of_opening_get_the_resolution(
         rounds in proptest::collection::vec((proptest::collection::vec(any_state(), 3), prop::bool::ANY), 1..40),
@@ -514,7 +526,8 @@ proptest! {
             let down = vote(&states).verdict == Verdict::Down;
             prop_assert!(!down || open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
             if let Some(open) = open.as_mut().filter(|_| correlator_runs) {
-                // It is announced with its end, whatever it was when it was due.
+                // Announce any pending outage regardless of its current state, because it is at
+                // least reported together with its resolution.
                 open.phase = OutagePhase::new(open.phase != OutagePhase::None, None);
             }
         }

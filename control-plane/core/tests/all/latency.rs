@@ -1,4 +1,4 @@
-//! The detector of unusual latency.
+//! Tests for the latency anomaly detector.
 
 use crate::units::{ms, ts, us};
 use hyperverge_control_core::latency::{Detector, Ending, Rule, Sample, Slowdown};
@@ -8,7 +8,7 @@ use prost::Message;
 
 const MINUTE: i64 = 60_000;
 
-/// A check a minute whose TLS takes these ms, beside 20 ms of waiting.
+/// Builds the sample for `minute`, with a TLS handshake of `tls_ms` and 20 ms of server processing.
 fn sample(minute: i64, tls_ms: i64) -> Sample {
     let phases = vec![0, 0, tls_ms * 1_000, 20_000, 0];
     Sample { at: minute * MINUTE, total: phases.iter().sum(), phases }
@@ -85,7 +85,7 @@ fn ended_slowdown_keeps_its_worst_duration() {
     assert_eq!(found[0].summary(), "TLS took 1.0 s instead of 80 ms");
 }
 
-/// TLS is slow from minute 20 to minute 29.
+/// Returns a detector that has observed slow TLS handshakes from minute 20 to minute 29.
 fn slow_detector() -> (Rule, Detector) {
     let (rule, mut detector) = (Rule::of(Kind::Http, ms(MINUTE)), Detector::default());
     for minute in 0..30 {

@@ -1,6 +1,6 @@
-//! The tests of the decisions through their public interface.
+//! Integration tests for the crate's public API.
 //!
-//! They are one program, because each further program is linked again after every change.
+//! The tests share one binary, because each additional binary would be relinked after every change.
 
 mod assignment;
 mod backtest;

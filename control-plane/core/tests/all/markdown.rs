@@ -1,4 +1,4 @@
-//! The Markdown of posts.
+//! Tests Markdown rendering for status page posts.
 
 use hyperverge_control_core::status_page::markdown::{html, plain};
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! Monthly maintenance, against the calendar.
+//! Tests monthly maintenance windows against known calendar dates.
 
 use crate::units::ts;
 use hyperverge_control_core::notification::month_day::MonthDay;
@@ -16,7 +16,8 @@ fn monthly(day: &str, zone: &str) -> Repeats {
     from_value(json!({ "on": [], "monthly": [day], "time_zone": zone })).expect("a schedule")
 }
 
-/// The first three occurrences in Berlin, as their start in UTC and their minutes.
+/// Formats the first three occurrences in the Berlin time zone, each as its UTC start time and
+/// duration in minutes.
 fn occurrences(day: &str, asked: &Range<Timestamp>) -> String {
     let repeats = monthly(day, "Europe/Berlin");
     let first = repeats.first(asked, asked.start).expect("an occurrence");

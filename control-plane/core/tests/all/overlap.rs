@@ -1,4 +1,4 @@
-//! Checks that ran side by side, in whatever order they come.
+//! Tests streak counting when concurrent checks arrive in any order.
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{
@@ -14,7 +14,7 @@ const POLICY: Thresholds =
     Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: TimeDelta::from_secs(90) };
 const NOW: Timestamp = Timestamp::from_millis(130_000);
 
-/// Slots are due every 10 s; 9 was a success.
+/// Returns a counter whose latest check was a success in slot 9. Slots are 10 s apart.
 fn track() -> StreakCounter {
     StreakCounter::new(1, POLICY, None, Some(Newest { slot: 9, started_at: ts(90_000) }))
 }
@@ -37,7 +37,7 @@ fn check(confirmation: Option<u32>, started_at: Timestamp, outcome: Outcome) -> 
     })
 }
 
-/// The row after these, in this order of their coming.
+/// Returns the region's state after `reports` arrive in the given order.
 fn after(steps: &[SlotReport]) -> Option<StateRow> {
     let mut track = track();
     for step in steps {
@@ -62,6 +62,7 @@ fn both_of_two_failures_count_in_either_order() {
         assert_eq!((row.failures, row.state), (3, RegionState::Down));
         assert_eq!((row.streak_began, row.since), (Some(ts(100_000)), Some(ts(100_000))));
         assert_eq!((row.newest_slot, row.newest_at), (10, Some(ts(104_000))));
+
         let mut again = track();
         for step in steps {
             assert_eq!(again.step(step, NOW), Taken::Counted);
@@ -74,14 +75,15 @@ fn both_of_two_failures_count_in_either_order() {
 
 #[test]
 fn nothing_from_before_a_success_moves_a_streak() {
-    // A hanging check of the slot fails after a burst's later one had a success.
+    // A scheduled check times out after a later confirmation check has already succeeded.
     let hung = check(None, ts(100_000), Fail);
     assert_eq!(after(&[check(Some(1), ts(103_000), Well)]), None);
     let stored = Newest { slot: 9, started_at: ts(103_000) };
     let mut track = StreakCounter::new(1, POLICY, None, Some(stored));
     assert_eq!(track.step(&hung, NOW), Taken::History);
     assert_eq!(track.into_row(), None);
-    // The same where the success is one of two that a region needs to be up again.
+
+    // The older failure is also ignored when the success is the first of two needed for recovery.
     let down = [check(None, ts(100_000), Fail), check(Some(1), ts(101_000), Fail)];
     let back = [check(None, ts(110_000), Well), check(Some(2), ts(109_000), Fail)];
     let row = after(&[down, back].concat()).unwrap();
@@ -94,7 +96,8 @@ fn a_success_does_not_move_what_started_after_it() {
     let slow = check(None, ts(100_000), Well);
     let row = after(&[&failures[..], std::slice::from_ref(&slow)].concat()).unwrap();
     assert_eq!((row.failures, row.state), (2, RegionState::Down));
-    // But those before and after it are not in a row.
+
+    // A late result does break the streak if it started between two failures.
     for breaks in [Well, Outcome::Policy] {
         let slow = check(None, ts(101_000), breaks);
         let steps = [check(Some(1), ts(100_500), Fail), check(Some(2), ts(104_000), Fail), slow];
@@ -130,16 +133,16 @@ fn what_a_clock_saw_that_was_set_back_keeps_nobody_from_seeing() {
     assert_eq!(track.into_row().unwrap().state, RegionState::Up);
 }
 
-/// Checks by their start, at most some of which come late: (outcome, of a burst, how many
-/// that started later come before it).
+/// Generates checks in start order as `(outcome, is confirmation, delay)`, where the delay is the
+/// number of later checks that arrive first.
 fn checks() -> impl Strategy<Value = Vec<(Outcome, bool, usize)>> {
     let outcome = prop_oneof![4 => Just(Fail), 2 => Just(Well), 1 => Just(Outcome::Policy)];
     prop::collection::vec((outcome, any::<bool>(), 0usize..5), 1..20)
 }
 
 proptest! {
-    /// A streak is never longer than the failures in a row of what is known, in the order of
-    /// their starts; and as long, unless something else came late in between.
+    /// The counted streak never exceeds the number of consecutive failures received, ordered by
+    /// start time. The two are equal unless a result other than a failure arrived late.
     #[test]
     fn failures_in_a_row_are_counted_by_their_start(checks in checks()) {
         let mut index = 0;
@@ -147,8 +150,9 @@ proptest! {
         for (at, (outcome, of_confirmation, late)) in checks.iter().enumerate() {
             let started_at = 91_000 + at as i64 * 1_500;
             index += u32::from(*of_confirmation);
-            let mut step = check(of_confirmation.then_some(index), ts(started_at), *outcome);
-            // Each slot's own check has a slot of its own, and they come in their order.
+            let mut step = check(of_confirmation.then_some(index), ts( started_at), *outcome);
+            // Give each check its own slot. Only confirmation checks are delayed, so scheduled
+            // checks arrive in order.
             if let SlotReport::Check(sight) = &mut step {
                 sight.slot = 10 + at as i64;
             }
@@ -156,6 +160,7 @@ proptest! {
             coming.push((at + late, at, step));
         }
         coming.sort_by_key(|(comes, at, _)| (*comes, *at));
+
         let mut track = track();
         let mut known: Vec<(i64, Outcome)> = vec![(90_000, Well)];
         let mut exact = true;

@@ -1,4 +1,4 @@
-//! What becomes of what waits: groups, holds, notices.
+//! Tests how the paging planner groups, suppresses and sends pending notifications.
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};
@@ -24,7 +24,7 @@ fn waits(event_number: i64, kind: NoticeKind, due_at: Timestamp) -> Waiting {
     Waiting { event_number, kind, due_at, quiet: false }
 }
 
-/// A monitor that is down, with an opening that is due.
+/// Returns a candidate for a monitor that is down, with its first notification due now.
 pub(crate) fn down(number: u128, host: &str) -> Candidate {
     Candidate {
         incident_id: id(number),
@@ -146,7 +146,7 @@ fn who_comes_late_joins_quietly() {
         (GroupRef::Known(GroupId::from_u128(77)), &vec![1])
     );
 
-    // It ends with its last member.
+    // The group closes when its last member is resolved.
     let over = |number: u128| Candidate {
         resolved: true,
         paged: true,
@@ -175,6 +175,7 @@ fn neighbour_in_a_network_notifies_alone() {
         let waiting = if paged { Vec::new() } else { vec![waits(1, Opened, NOW)] };
         Candidate { traits, paged, waiting, ..down(number, "") }
     };
+
     let two = decide(vec![seen(1, true), seen(2, false)]);
     assert_eq!((two.forms.len(), two.joins.len(), two.sends[0].incident_id), (0, 0, id(2)));
     let three = decide(vec![seen(1, true), seen(2, false), seen(3, false)]);
@@ -194,6 +195,7 @@ fn a_region_of_which_most_is_well_is_no_cause() {
     let grouped = decide(candidates.clone());
     assert_eq!(grouped.forms[0].summary, "3 monitors seen from eu, us are down");
     assert_eq!(decide(candidates[..2].to_vec()).sends.len(), 2, "two may be chance");
+
     let region = grouped.forms[0].cause.clone();
     let input = Input { candidates, population: [(region, 7)].into(), ..Input::default() };
     assert_eq!(plan(&input, NOW).sends.len(), 3);
@@ -210,18 +212,22 @@ fn children_wait_for_their_parent_and_are_listed_with_it() {
         suppressed.forms[0].summary,
         "monitor-1 is down, and with it 1 monitor that depends on it"
     );
+
     let confirming = decide(vec![child(2, 1, ParentState::Confirming { until: NOW + ms(9_000) })]);
     assert!(confirming.sends.is_empty() && confirming.suppressions[0].until <= NOW + ms(1_000));
+
     let back = child(2, 1, ParentState::Well { since: NOW - ms(1_000), seen_at: None });
     assert!(decide(vec![back]).sends.is_empty(), "it has not looked again yet");
     let still = child(2, 1, ParentState::Well { since: NOW - ms(70_000), seen_at: None });
     let still = Candidate { started_at: NOW - ms(100_000), group: None, ..still };
     assert_eq!(decide(vec![still]).sends.len(), 1, "released");
+
     let flaps = Candidate {
         started_at: NOW - ms(211_000),
         ..child(2, 1, ParentState::Well { since: NOW - ms(1_000), seen_at: None })
     };
     assert_eq!(decide(vec![flaps]).sends.len(), 1, "the parent comes and goes");
+
     assert_eq!(
         decide(vec![child(2, 1, ParentState::Well { since: ts(0), seen_at: None })]).sends.len(),
         1
@@ -235,14 +241,17 @@ fn parent_that_nobody_hears_of_suppresses_nothing() {
         let sends = decide(vec![parent, child(2, 1, ParentState::Down)]).sends;
         sends.iter().any(|send| send.incident_id == id(2))
     };
+
     let held = Candidate { paged: true, waiting: Vec::new(), ..down(1, "db.example") };
     assert!(!child_is_sent(held.clone()));
     let unheard = Candidate { is_unheard: true, ..held };
     assert!(child_is_sent(unheard.clone()));
+
     let (kind, name) = (SuppressionKind::Silence, String::new());
     let suppression =
         Some(ActiveSuppression { until: NOW + ms(1), kind, id: SuppressionId::from_u128(9), name });
     assert!(!child_is_sent(Candidate { suppression, ..unheard }));
+
     let after = |ms| Candidate { notify_at: Some(NOW + ms), ..down(1, "db.example") };
     assert_eq!(
         [30_000, 3_600_000].map(|ms| child_is_sent(after(TimeDelta::from_millis(ms)))),
@@ -262,7 +271,7 @@ fn child_needs_a_failed_check_after_the_recovery_of_its_parent() {
 #[test]
 fn parent_without_data_suppresses_earlier_failures_for_a_while() {
     let of = |since| decide(vec![child(2, 1, ParentState::Lost { since })]);
-    // The child began 6 s ago.
+    // The child started failing 6 s ago.
     let suppressed = of(NOW - ms(5_999));
     assert_eq!(suppressed.sends.len(), 0);
     assert_eq!(
@@ -271,6 +280,7 @@ fn parent_without_data_suppresses_earlier_failures_for_a_while() {
     );
     assert!(suppressed.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));
     assert_eq!(of(NOW - ms(6_000)).sends.len(), 1, "it began when nobody saw the parent any more");
+
     let old = |since| {
         let child = child(2, 1, ParentState::Lost { since });
         decide(vec![Candidate { started_at: NOW - ms(300_000), ..child }])
@@ -348,6 +358,7 @@ fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
     };
     let first = decide(vec![fell.clone()]);
     assert_eq!((first.sends.len(), &first.folds[0].events), (0, &vec![1]));
+
     let later = plan(
         &Input {
             candidates: vec![Candidate { waiting: fell.waiting[1..].to_vec(), ..fell }],
@@ -365,7 +376,8 @@ fn a_parent_that_was_well_all_along_is_no_cause() {
     assert_eq!((well.forms.len(), well.sends.len()), (0, 2));
     let unknown = of(ParentState::Unknown);
     assert_eq!((unknown.forms[0].cause.kind, unknown.sends.len()), (CauseKind::Parent, 1));
-    // Who comes late joins its siblings, but not what a parent's own page has told.
+
+    // A late child joins a group led by a sibling, but not a group led by the parent.
     let late = |lead: Candidate| {
         let group = Group {
             cause: Cause { kind: CauseKind::Parent, value: "monitor-1".to_owned() },
@@ -408,6 +420,7 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
     let silenced = Candidate { suppression: Some(suppression), ..down(1, "a.example") };
     let plan = decide(vec![silenced.clone()]);
     assert_eq!(plan.suppressions[0].why, "suppressed by the silence work");
+
     let over = Candidate {
         resolved: true,
         waiting: vec![waits(1, Opened, NOW), waits(2, Resolved, NOW)],
@@ -415,7 +428,9 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
     };
     let plan = decide(vec![over.clone()]);
     assert_eq!((plan.sends.len(), plan.folds[0].events.len()), (0, 2));
-    // A suppression that is about to end changes nothing.
+
+    // The resolved incident stays suppressed even if its opening notification is about to become
+    // due.
     let almost = Candidate {
         waiting: vec![waits(1, Opened, NOW + ms(2_000)), waits(2, Resolved, NOW)],
         ..over.clone()
@@ -423,7 +438,8 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
     assert_eq!(decide(vec![almost]).sends.len(), 0);
     let notified = decide(vec![Candidate { suppression: None, ..over.clone() }]);
     assert!(notified.sends[0].opening_included && notified.sends[0].kind == Resolved);
-    // Whoever was told of the beginning hears the end, silence or not.
+
+    // An announced outage always gets a recovery notification, even during a silence.
     let paged = Candidate { paged: true, waiting: vec![waits(2, Resolved, NOW)], ..over };
     assert_eq!(decide(vec![paged]).sends.len(), 1);
 }
@@ -442,12 +458,12 @@ fn quiet_incidents_never_lead_loud_ones() {
     assert!(plan.forms.iter().all(|form| form.quiet));
 }
 
-/// Down on a quiet group's host, told of it with the others of the group.
+/// Returns a monitor that is now down, after being announced as part of a low-priority group.
 fn notified_quietly(number: u128) -> Candidate {
     Candidate { group: Some(GroupId::from_u128(77)), ..down(number, "edge.example") }
 }
 
-/// The group of those, led by the first, with this many that are not over.
+/// Returns a low-priority group led by incident 1, with `unresolved` open members.
 pub(crate) fn quiet_group(unresolved: u32) -> Group {
     Group {
         id: GroupId::from_u128(77),
@@ -473,8 +489,10 @@ fn low_priority_member_leaves_its_group_when_notified_with_quorum() {
     let form = &together.forms[0];
     assert_eq!((form.lead, &form.members, form.quiet), (id(1), &vec![id(2)], false));
     assert!(together.closes.is_empty(), "it has members until this was carried out");
+
     let alone = beside(vec![notified_quietly(1)], quiet_group(2));
     assert_eq!((alone.leaves.len(), alone.forms.len(), alone.sends[0].group), (1, 0, None));
+
     let child = child(9, 1, ParentState::Down);
     let with_child = beside(vec![notified_quietly(1), child], quiet_group(2));
     assert_eq!((&with_child.forms[0].suppressed, with_child.joins.len()), (&vec![id(9)], 0));
@@ -491,7 +509,8 @@ fn what_is_quiet_comes_into_no_group_that_people_are_paged_for() {
     let paged = Group { quiet: false, ..quiet_group(2) };
     let plan = beside(vec![quiet], paged.clone());
     assert!(plan.joins.is_empty() && plan.sends[0].quiet, "{plan:?}");
-    // It is down later: it comes in like any other that is late.
+
+    // Once the monitor is down, it joins the group like any other late incident.
     let notified = down(3, "edge.example");
     let plan = beside(vec![notified], paged);
     assert_eq!(
@@ -517,6 +536,7 @@ fn evidence_leaves_out_what_shares_no_more_than_a_well_network() {
         assert!(plan(&part, NOW).has(&then, left_out > 0), "decides the same again");
         (part.candidates.len(), left_out)
     };
+
     assert_eq!(of_one(200), (1, 0), "of 200 that share it most are well");
     assert_eq!(of_one(60), (50, 0));
 }
@@ -604,8 +624,8 @@ fn outage_found_late_is_notified_apart_from_present_ones() {
 }
 
 proptest! {
-    /// Whatever waits: nothing is settled twice or both sent and folded, no page goes
-    /// out without a verdict of down, and nothing that is held is sent.
+    /// For any pending intents, no intent is settled twice, no outage is announced unless the
+    /// verdict is down, and no suppressed notification is sent.
     #[test]
     fn everything_is_settled_once_and_no_page_lacks_a_quorum(
         all in prop::collection::vec(any_candidate(), 0..24), unresolved in 0u32..3, quiet: bool,

@@ -1,4 +1,4 @@
-//! A large plan is written in parts, and they decide the same.
+//! Tests that splitting a large plan into batches doesn't change its decisions.
 
 use crate::paging::{NOW, any_candidate, down, id, quiet_group};
 use hyperverge_control_core::ids::GroupId;

@@ -1,4 +1,4 @@
-//! Which agent of a region gets a monitor.
+//! Tests how monitors are distributed among a region's agents.
 
 use crate::units::ms;
 use hyperverge_control_core::assignment::{
@@ -48,10 +48,12 @@ fn fleet(agents: &[&str]) -> Input {
     input
 }
 
-/// Applies a plan, and returns how many monitors it has moved. No slot may be lost or owned twice.
+/// Plans and applies assignments, returning the number of monitors moved. Asserts that no slot is
+/// skipped or assigned twice.
 fn settle(input: &mut Input) -> usize {
     const NOW: Timestamp = Timestamp::from_millis(1_000_000);
     let planned = plan(input, NOW);
+
     for end in &planned.ends {
         input.current.retain(|held| held.monitor_id != end.monitor_id);
         let next = planned.assigns.iter().find(|next| next.monitor_id == end.monitor_id);
@@ -66,6 +68,7 @@ fn settle(input: &mut Input) -> usize {
         slots: next.slots,
         predecessor_through: None,
     }));
+
     assert!(plan(input, NOW).is_empty(), "a second plan changes nothing");
     planned.ends.len()
 }
@@ -97,11 +100,13 @@ fn refused_monitors_move_and_stay_away() {
     refuse_all(&mut input, "a", Some(1));
     settle(&mut input);
     assert_eq!(held(&input, "b"), MONITORS);
+
     input.agents[1].health = Health::Silent;
     assert_eq!(settle(&mut input), 0, "an offline agent may still check");
     input.agents[1].health = Health::Healthy;
     refuse_all(&mut input, "a", None);
     assert_eq!(settle(&mut input), 0, "a restart of the other costs no check");
+
     refuse_all(&mut input, "b", Some(1));
     assert_eq!(settle(&mut input), MONITORS, "the restarted one is tried again");
     refuse_all(&mut input, "a", Some(1));
@@ -148,6 +153,7 @@ fn versions_show_what_only_the_new_one_fails_and_the_old_one_cannot_run() {
         result(2, "old", true),
         result(3, "new", true),
     ];
+
     let (regions, monitors) = (&input.regions[..], &input.monitors[..]);
     let groups =
         compare_versions(&VersionInput { agents: &agents, regions, monitors, results: &results });

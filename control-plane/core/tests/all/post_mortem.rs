@@ -1,4 +1,5 @@
-//! A post-mortem holds what is on record, and stays a document whatever that says.
+//! Tests that a post-mortem contains the stored data, and that untrusted text can't change its
+//! structure.
 
 use crate::units::ms;
 use hyperverge_control_core::correlation::{RegionState, RegionView};
@@ -37,7 +38,7 @@ fn event(number: i64, at: Timestamp, kind: &str, scope: &str, regions: Vec<Regio
     }
 }
 
-/// An incident whose every foreign text is `text`.
+/// Builds an incident that uses `text` for every untrusted string.
 fn record(text: &str) -> Record {
     use RegionState::{Down, Up};
     let deliveries =
@@ -115,12 +116,12 @@ fn record(text: &str) -> Record {
     }
 }
 
-/// Everything but the one that rewrites quotation marks.
+/// Enables every parser extension except smart punctuation, which rewrites quotation marks.
 fn options() -> Options {
     Options::all().difference(Options::ENABLE_SMART_PUNCTUATION)
 }
 
-/// The document's skeleton: every tag but paragraphs, in order.
+/// Returns every tag in the document except paragraphs, in order.
 fn skeleton(markdown: &str) -> Vec<String> {
     Parser::new_ext(markdown, options())
         .filter_map(|event| match event {

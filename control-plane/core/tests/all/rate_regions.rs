@@ -1,4 +1,4 @@
-//! A failure rate while regions come and go, or fail in turn.
+//! Tests failure rate detection when regions are added, removed or fail in rotation.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -19,7 +19,8 @@ struct Monitor {
 }
 
 impl Monitor {
-    /// Each of these regions makes a check. `fails` gets the region and the round.
+    /// Runs one check in each of `regions`. `should_fail` is called with the region and round
+    /// numbers.
     fn check(&mut self, regions: Range<i64>, fails: impl Fn(i64, i64) -> bool) {
         let id = |region: i64| RegionId::from_u128(region.unsigned_abs().into());
         let voters = Vec::from_iter(regions.clone().map(|it| Some(id(it))));

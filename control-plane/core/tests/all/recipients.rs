@@ -1,4 +1,4 @@
-//! Who is told, and what keeps it back: routes, silences and maintenance windows.
+//! Tests notification routing, silences and maintenance windows.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -133,6 +133,7 @@ fn notified_channels() {
     };
     let local = Facts { scope: Scope::Local, ..down() };
     let agent = Facts { subject: SubjectKind::Agent, scope: Scope::Regional, ..down() };
+
     assert_eq!(recipients(&named, &routes, &down()), channels(&["phone", "mail", "chat"]));
     assert_eq!(recipients(&[], &routes, &down()), channels(&["mail", "chat"]));
     assert_eq!(recipients(&named, &[], &down()), channels(&["phone", "mail"]));
@@ -172,6 +173,7 @@ fn invalid_route_names_the_field() {
         let route: Route = serde_json::from_value(route).unwrap();
         assert_eq!(fields(&route.check()), expected, "{route:?}");
     }
+
     for unknown in [
         json!({ "name": "r", "channels": ["c"], "match": { "scope": ["everywhere"] } }),
         json!({ "name": "r", "channels": ["c"], "match": { "region": ["eu"] } }),
@@ -241,6 +243,7 @@ fn suppression_that_ends_last_is_chosen() {
             name: name.to_owned(),
         })
     };
+
     assert_eq!(at(ts(-1)), None);
     assert_eq!(at(ts(0)), suppression(ts(50), SuppressionKind::Silence, 1, "silence 1"));
     assert_eq!(at(ts(49)), suppression(ts(50), SuppressionKind::Silence, 1, "silence 1"));
@@ -270,6 +273,7 @@ fn invalid_suppression_names_the_field() {
             assert_eq!(fields(&one.check(ts(now))), expected, "{one:?}");
         }
     }
+
     for text in ["", " ", "a\nb", &"x".repeat(501)] {
         for (kind, field) in
             [(SuppressionKind::Silence, "comment"), (SuppressionKind::Maintenance, "name")]

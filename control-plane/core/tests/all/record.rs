@@ -1,4 +1,4 @@
-//! The record: what the checks saw, whenever they arrived.
+//! Tests that the verdict history reflects the checks, regardless of when their results arrived.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -30,12 +30,15 @@ fn revision(number: i64, second: i64, more: &Value) -> Revision {
     Revision { number, spec, created_at: ts(second * SECOND), deleted: false }
 }
 
-/// A text for each region, with a letter for each second: `.` succeeds, `x` fails, `s` is slow, `p`
-/// is refused by the host, and a space has no check. Each edit has its second and its fields.
+/// Builds a history from one pattern per region, and a list of `(second, changed fields)` edits.
+///
+/// A pattern has one character per second: `.` for a success, `x` for a failure, `s` for a slow
+/// check, `p` for a check forbidden by the host and a space for no check.
 fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
     let mut history = History { revisions: vec![revision(1, 0, &json!({}))], ..History::default() };
     let edited = edits.iter().zip(2..).map(|((at, more), number)| revision(number, *at, more));
     history.revisions.extend(edited);
+
     for (text, rank) in regions.iter().zip(0u128..) {
         let region_id = RegionId::from_u128(rank);
         let (name, agent_id) = (format!("r{rank}"), format!("agent-{rank}"));
@@ -64,6 +67,7 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
             able_at: None,
             has_refused,
         });
+
         for (letter, slot) in text.chars().zip(0..).filter(|(letter, _)| *letter != ' ') {
             let (outcome, reason) = match letter {
                 '.' => (Outcome::Ok, None),
@@ -72,9 +76,16 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
                 _ => (Outcome::Fail, Some("status".to_owned())),
             };
             let (started_at, confirmation, message) = (slot * SECOND, None, None);
-            let check = CheckReport { slot, confirmation, started_at: ts(started_at), outcome, reason, message,
-                failure: None };
-            let in_force = history.revisions.iter().rfind(|one| one.created_at <= ts( started_at));
+            let check = CheckReport {
+                slot,
+                confirmation,
+                started_at: ts(started_at),
+                outcome,
+                reason,
+                message,
+                failure: None,
+            };
+            let in_force = history.revisions.iter().rfind(|one| one.created_at <= ts(started_at));
             history.arrivals.push(Arrival {
                 received_at: ts(0),
                 region_id,
@@ -96,7 +107,8 @@ fn whole(history: History, seconds: usize) -> Record {
     record(history, &[], &window(seconds))
 }
 
-/// The verdict of each second, as letters like those of the checks. `?` is unknown.
+/// Formats the verdict for each second with the same symbols as the check patterns, using `?` for
+/// unknown.
 fn letters(changes: &[VerdictChange], seconds: usize) -> String {
     let letter = |second: usize| match hyperverge_control_core::record::verdict_at(
         changes,
@@ -221,10 +233,12 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
         started_at: Some(ts(2 * SECOND)),
         recovered_at: Some(ts(end * SECOND)),
     };
+
     let late = repairs(&record.outages, &live, &window(20), Cause::Late);
     assert_eq!(late, [span(6), Repair::Missing(&record.outages[1])]);
     assert_eq!(repairs(&record.outages, &live, &window(20), Cause::Change), late);
     assert_eq!(repairs(&record.outages, &[], &window(20), Cause::Upgrade), []);
+
     let lagging = whole(history(&["..xxxx....xx"], &[]), 12).outages;
     assert_eq!(repairs(&lagging, &live, &window(12), Cause::Late), [span(6)]);
 }
@@ -256,7 +270,8 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
     let unchanged = [span];
     let flapping = KnownIncident { flaps: true, ..open };
     assert_eq!(repairs(&outages, &[flapping], &window(20), Cause::Late), unchanged);
-    // A short recovery, and a region that goes on failing, keep an incident open.
+
+    // The incident isn't split if the recovery is too short or one region keeps failing.
     let (twice, always) = ("..xxx......xxxxxxxxx", "..xxxxxxxxxxxxxxxxxx");
     for regions in [&["..xxx..xxxxxxxxxxxxx"][..], &[twice, twice, always]] {
         let outages = whole(history(regions, &[]), 20).outages;
@@ -317,6 +332,7 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let outages = whole(history.clone(), 10).outages;
     let repaired = repairs(&outages, &local, &window(10), Cause::Change);
     assert_eq!(repaired, [Repair::Missing(&outages[0])]);
+
     let until_delivery = [KnownIncident { ended_at: Some(ts(60 * SECOND)), ..local[0].clone() }];
     let cut =
         Repair::Span { incident_id: id, started_at: None, recovered_at: Some(ts(8 * SECOND)) };
@@ -353,6 +369,7 @@ fn local_incident_ends_when_its_failing_regions_are_up() {
             _ => None,
         }
     };
+
     let (once, well) = ("..xxxx..............", "....................");
     assert_eq!(end(&[once, "..              ...."], true), Some(6), "the other one was offline");
     assert_eq!(end(&["..xxxx...xxx........", well], true), Some(12));
@@ -436,7 +453,8 @@ fn region_text() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    /// Each batch marks its own time, and the stored record is corrected step by step.
+    /// Each batch invalidates its own time range, and the stored history is corrected
+    /// incrementally.
     #[test]
     fn any_order_of_arrival_gives_the_same_record(
         regions in prop::collection::vec(region_text(), 1..4),

@@ -1,9 +1,9 @@
-//! Decisions about notifications that a simulated control plane made, one JSON object a line: the time,
-//! what the decision depended on, and the plan.
+//! Replays paging decisions recorded by the simulator. Each line of a recording is a JSON object
+//! with the time, the planner's input and the resulting plan.
 //!
-//! They come from `testing/simulator/scenarios/parent.toml` with four seeds in which monitors that depend on a gateway
-//! were found to fail before the gateway was. They were announced one by one then. Now the gateway is,
-//! alone. Who changes a rule so that other plans are right writes them into these files.
+//! The recordings come from `testing/simulator/scenarios/parent.toml`, using four seeds in which a
+//! gateway's dependants were seen failing before the gateway itself. Only the gateway must be
+//! announced. If you change a rule so that different plans are correct, update the recordings.
 
 use crate::units::ts;
 use hyperverge_control_core::notification::NoticeKind;

@@ -1,4 +1,5 @@
-//! Regions that start again, after an edit or an absence, neither end nor open an incident.
+//! Tests that regions resuming their checks after an edit or downtime don't open or resolve
+//! incidents.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -42,7 +43,7 @@ fn evaluate_at(now: Timestamp, east_reported: bool) -> MonitorChanges {
     evaluate(&mut snapshot(now, east_reported), &[], ms(0), now)
 }
 
-/// A monitor that was down in `east` before the edit. The other regions are up.
+/// Returns a monitor that was down in `east` before the edit, and is up in the other regions.
 fn snapshot(now: Timestamp, east_reported: bool) -> MonitorSnapshot {
     let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "1s",
         "timeout": "1s", "policy": {"stale_after": "10s"}}"#;
@@ -129,6 +130,7 @@ fn recovery_without_a_time_is_uncertain_after_any_verdict() {
         };
         evaluate(&mut stalled, &[batch], ms(0), now).is_recovery_uncertain
     };
+
     let before = [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - ms(5_000)))];
     assert_eq!(before.map(is_uncertain), [true, true, false]);
 }
@@ -148,6 +150,7 @@ fn unconfirmed_failure_of_a_daily_check_is_checked_again() {
         plan_recheck(&daily, &mut changes, now);
         changes.state.and_then(|state| state.recheck).map(|recheck| recheck.at - now)
     };
+
     assert_eq!(
         [recheck("24h", 1), recheck("24h", 0), recheck("60s", 1)],
         [Some(ms(10_000)), None, None]

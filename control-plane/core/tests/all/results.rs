@@ -1,4 +1,4 @@
-//! Step 4: which rows are accepted.
+//! Tests for the validation of result rows from agents.
 
 use crate::units::{ms, ts};
 use bytes::Bytes;
@@ -40,7 +40,7 @@ fn undated() -> RowValidator {
     validator(true)
 }
 
-/// The second check of burst 7.
+/// Returns the second check of confirmation round 7.
 fn of_confirmation() -> ResultRow {
     ResultRow {
         burst_id: Bytes::copy_from_slice(Uuid::from_u128(7).as_bytes()),
@@ -86,7 +86,7 @@ fn only_slots_that_the_agent_owned_and_that_are_past_are_believed() {
     ] {
         let mut row = row(slot.min(2_000));
         row.slot = slot;
-        // What matters here is the slot: the check itself ended at once.
+        // Give the check zero duration, so that only the slot can cause a rejection.
         row.ended_us = row.started_us;
         assert_eq!(field(rows.row(&row)), wrong, "{slot}");
     }
@@ -118,6 +118,7 @@ fn each_broken_rule_is_named() {
             row.details = Some(wire::Details { http_version, ..wire::Details::default() });
         }),
     ];
+
     for (wrong, break_it) in broken {
         let mut row = row(40);
         break_it(&mut row);
@@ -134,10 +135,13 @@ fn confirmation_result_needs_an_earlier_order() {
     assert!(
         matches!(fit.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == mark)
     );
-    // It owns no slot: the newest that was due may be nobody's, or another's.
+
+    // A confirmation check may run during a slot that isn't assigned to the agent, so only the
+    // start time is rejected here.
     let mut first = ResultRow { slot: 25, ..of_confirmation() };
     (first.due_us, first.started_us, first.ended_us) = (25_600_000, 25_600_000, 25_600_000);
     assert_eq!(field(rows.row(&first)), Some("started_us"), "before it was asked");
+
     type Break = (&'static str, fn(&mut ResultRow));
     let broken: [Break; 10] = [
         ("burst_id", |row| row.burst_id = Bytes::from_static(&[1; 16])),
@@ -158,6 +162,7 @@ fn confirmation_result_needs_an_earlier_order() {
         break_it(&mut row);
         assert_eq!(field(rows.row(&row)), Some(wrong), "{row:?}");
     }
+
     let nobody_knows_when = field(undated().row(&of_confirmation()));
     assert_eq!(nobody_knows_when, Some("burst_id"));
 }
@@ -182,6 +187,7 @@ fn what_was_observed_is_not_missed() {
         last_slot,
         reason: reason.into(),
     };
+
     assert!(rows.missed(&missed(MissedReason::Overload, 30, 40)).unwrap().report.is_some());
     assert!(rows.missed(&missed(MissedReason::SpoolFull, 30, 40)).unwrap().report.is_none());
     for wrong in [

@@ -1,4 +1,4 @@
-//! Packed days hold what was stored, but for the last digits of durations.
+//! Tests that packing a day preserves its checks, apart from rounding durations.
 
 use crate::units::{ms, ts, ts_us, us};
 use hyperverge_control_core::history::Through;
@@ -173,10 +173,12 @@ fn outage_keeps_the_first_and_last_headers_and_takes_a_few_bytes_a_check() {
         (one.row.sample, one.row.details) = (None, Some(details.encode_to_vec()));
         one
     };
+
     let mut day = Day::default();
     day.add((0..2_880).map(failure));
     let packed = day.pack();
     assert!(packed.len() < 2 * 2_880, "{} bytes", packed.len());
+
     let found = stored(&Day::unpack(&packed).expect("readable"));
     let details = |number: usize| {
         wire::Details::decode(found[number].row.details.as_deref().unwrap()).unwrap()
@@ -199,7 +201,7 @@ fn what_may_end_an_incident_arrives_to_the_millisecond() {
 
 #[test]
 fn a_check_takes_a_few_bytes() {
-    // Log-normal times, as they are measured.
+    // Generate log-normally distributed durations, which resemble real measurements.
     let mut state = 1u64;
     let mut random = move || {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
@@ -209,6 +211,7 @@ fn a_check_takes_a_few_bytes() {
         let normal = (0..12).map(|_| random()).sum::<f64>() - 6.0;
         (us * (0.15 * normal).exp()) as i64
     };
+
     let checks = (0..2_880).map(|number| {
         let mut one = check(slot(number), OK, 0);
         let phases = [900.0, 20_000.0, 41_000.0, 26_000.0, 300.0].map(&mut around);
@@ -220,6 +223,7 @@ fn a_check_takes_a_few_bytes() {
         one.received_at = row.due_us.to_millis() + ms(around(600.0));
         one
     });
+
     let mut day = Day::default();
     day.add(checks);
     let (segment, summary) = (day.pack().len(), Summary::of(&day).pack().len());
@@ -230,7 +234,7 @@ fn a_check_takes_a_few_bytes() {
 #[test]
 fn a_summary_has_the_numbers_of_its_day() {
     let mut day = Day::default();
-    // A quarter of a day has 720 slots. In the second one all fail.
+    // Each six-hour period has 720 slots. Every check in the second period fails.
     day.add(
         (0..1_440).map(|number| check(slot(number), if number < 720 { OK } else { FAIL }, 50_000)),
     );
@@ -238,12 +242,14 @@ fn a_summary_has_the_numbers_of_its_day() {
     assert_eq!(summary, Summary::of(&day));
     let counts = summary.quarters.each_ref().map(|quarter| (quarter.ok, quarter.failed));
     assert_eq!(counts, [(720, 0), (0, 720), (0, 0), (0, 0)]);
+
     let quarter_us = DAY_US / 4;
     let mut chart = Chart::new(ts_us(0) + DAY * DAY_US, quarter_us, 4);
     for (place, quarter) in summary.quarters.iter().enumerate() {
         chart.add_quarter(Summary::begins_us(DAY, place), quarter);
     }
     assert_eq!(chart.successes(), (720, 1_440));
+
     let points = chart.points();
     let states = points.iter().map(|point| point.state).collect::<Vec<_>>();
     assert_eq!(states[..3], [PointState::Up, PointState::Down, PointState::Unknown]);

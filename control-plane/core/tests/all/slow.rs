@@ -1,4 +1,4 @@
-//! Checks above `warn.latency`: alone in a region, and at the end of an outage.
+//! Tests checks that exceed `warn.latency`, both in a single region and at the end of an outage.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -58,8 +58,9 @@ fn snapshot(recover_after: u32) -> MonitorSnapshot {
     MonitorSnapshot { monitor, state, incident: None, delayed_until: None }
 }
 
-/// `.` is a success, `s` is slow, `c` warns of the certificate, `p` is no data, `x` is refused, and
-/// `l` exceeds `expect.latency`.
+/// Builds a check report from a symbol: `.` for a success, `s` for a slow check, `c` for a
+/// certificate warning, `p` for no data, `x` for a refused connection and `l` for exceeding
+/// `expect.latency`.
 fn report(letter: char, slot: i64, started_at: i64) -> SlotReport {
     let (outcome, reason, message) = match letter {
         's' => (Outcome::Degraded, Some("latency"), Some("took 2 s, expected at most 1 s")),
@@ -81,7 +82,7 @@ fn report(letter: char, slot: i64, started_at: i64) -> SlotReport {
     })
 }
 
-/// Stores a change. People are notified of an outage at once.
+/// Applies `change` to the snapshot, treating any outage as announced immediately.
 fn store(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
     let before = snapshot.incident.take();
     let down = (change.verdict == Verdict::Down).then_some(change.scope);
@@ -95,7 +96,8 @@ fn store(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
     snapshot.incident = (change.kind() != EventKind::Resolved).then_some(open);
 }
 
-/// The changes after these rounds. The three regions check in turn, one letter each.
+/// Runs space-separated `rounds` of checks and returns the incident changes. Each round has one
+/// symbol for each of the three regions.
 fn changes(recover_after: u32, rounds: &str) -> Vec<Change> {
     let (mut snapshot, mut changes) = (snapshot(recover_after), Vec::new());
     for (slot, round) in (1..).zip(rounds.split(' ')) {
@@ -109,6 +111,7 @@ fn changes(recover_after: u32, rounds: &str) -> Vec<Change> {
                 newest_before: Some(Newest { slot: slot - 1, started_at: ts(now - INTERVAL_MS) }),
                 failing_agent: None,
             };
+
             let evaluated = evaluate(&mut snapshot, &[reports], ms(0), ts(now));
             snapshot.state = evaluated.state.unwrap_or(snapshot.state);
             evaluated.change.iter().for_each(|change| store(&mut snapshot, change, now));

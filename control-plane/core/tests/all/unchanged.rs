@@ -1,4 +1,4 @@
-//! Until when a monitor needs no evaluation.
+//! Tests how long a monitor's next evaluation can be skipped.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -15,7 +15,8 @@ use std::sync::Arc;
 
 const NOW: Timestamp = Timestamp::from_millis(3_005_000);
 
-/// A monitor of one region, which checks every 30 s. Its newest result is a failure at `failed_at`.
+/// Returns a single-region monitor with a 30 s interval, whose latest result is a failure at
+/// `failed_at`.
 fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
     let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "30s"}"#;
     let held = json!({ "revision": 1, "first_slot": 0, "complete_through": NOW,
@@ -31,6 +32,7 @@ fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
         seats: vec![from_value(seat).unwrap()],
         recent: Default::default(),
     };
+
     let is_down = state == "down";
     let incident = json!({ "verdict": "down", "scope": "global", "started_at": 1_000, "changed_at": 1_000,
         "paged": true, "opening_waits": false, "widest_down": "global", "cause": "status",
@@ -96,6 +98,7 @@ fn unknown_monitor_is_not_up_while_newer_results_are_arriving() {
             Some(NOW - ms(behind_ms));
         evaluate(&mut snapshot, &[], ms(0), NOW).state.map(|state| state.verdict)
     };
+
     assert_eq!(
         [verdict(60_000, 0), verdict(5_000, 0), verdict(60_000, 20_000)],
         [None, Some(Verdict::Up), Some(Verdict::Up)]

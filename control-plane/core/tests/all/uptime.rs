@@ -1,4 +1,4 @@
-//! Uptime equals what one gets by asking of each millisecond.
+//! Checks uptime calculations against a millisecond-by-millisecond reference model.
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::Verdict;

@@ -1,4 +1,4 @@
-//! Which agents are at fault themselves.
+//! Tests the detection of faulty agents.
 
 use crate::units::ms;
 use hyperverge_control_core::subject::SubjectKind;
@@ -10,8 +10,11 @@ use std::collections::BTreeSet;
 
 const NOW: Timestamp = Timestamp::from_millis(1_000_000);
 
-/// Ten sites seen by three agents; `fails` says which agent fails which site. One
-/// look every four seconds, the first site's the newest, everybody's at once.
+/// Builds an input in which agents `a`, `b` and `c` check ten sites, and `fails(agent, site)`
+/// selects the failures.
+///
+/// All agents check a site at the same time. Sites are checked four seconds apart, with site 0 the
+/// most recent.
 fn input(fails: impl Fn(usize, usize) -> bool) -> Input {
     let agents = ["a", "b", "c"];
     let at = |site: usize| NOW - ms(site as i64 * 4_000);
@@ -36,12 +39,12 @@ fn input(fails: impl Fn(usize, usize) -> bool) -> Input {
     }
 }
 
-/// It fails since, and looked last, at these times.
+/// Marks the target as failing since `since`, with the latest check at `observed_at`.
 fn fail(look: &mut Look, since: Timestamp, at: Timestamp) {
     *look = Look { agent: look.agent.clone(), failing_since: Some(since), well_since: None, at };
 }
 
-/// It is well since, and looked last, at these times.
+/// Marks the target as healthy since `since`, with the latest check at `observed_at`.
 fn succeed(look: &mut Look, since: Timestamp, at: Timestamp) {
     *look = Look { agent: look.agent.clone(), failing_since: None, well_since: Some(since), at };
 }
@@ -52,7 +55,7 @@ fn trusted(id: &str, region: &str) -> Agent {
 
 #[test]
 fn an_agent_that_fails_what_others_see_well_loses_its_vote_at_once() {
-    // The break was 9 s ago: only the three newest looks failed.
+    // The fault started 9 s ago, so only the three latest observations are failures.
     let plan = plan(&input(|agent, site| agent == 0 && site < 3), NOW);
     assert_eq!(plan.lose, ["a"]);
     assert_eq!(plan.open[0].subject, SubjectKind::Agent);
@@ -78,7 +81,8 @@ fn what_everybody_sees_is_nobodys_own_fault() {
 
 #[test]
 fn an_outage_of_which_others_have_old_looks_is_no_agents_fault() {
-    // Each of the agents has looked at other sites since it began, and fails them all.
+    // Each agent has checked different sites since the outage started, and all of those checks
+    // failed.
     let mut outage = input(|agent, site| site % 3 == agent);
     for (site, watch) in outage.watches.iter_mut().enumerate() {
         for (agent, look) in watch.seats.iter_mut().enumerate() {
@@ -93,7 +97,7 @@ fn an_outage_of_which_others_have_old_looks_is_no_agents_fault() {
 
 #[test]
 fn who_looked_before_it_failed_is_no_witness() {
-    // Three targets fail at once, and a comes first to each of them.
+    // Three targets fail together, and agent `a` is the first to check each of them.
     let mut outage = input(|_, _| false);
     for (site, watch) in outage.watches.iter_mut().enumerate() {
         for (agent, look) in watch.seats.iter_mut().enumerate() {
@@ -104,24 +108,28 @@ fn who_looked_before_it_failed_is_no_witness() {
         }
     }
     assert!(plan(&outage, NOW).is_empty());
-    // Once the others have looked there since and see it well, it is the agent's own fault.
+
+    // Agent `a` is only at fault once its peers have checked the targets again and found them
+    // healthy.
     let mut fault = outage.clone();
     for watch in &mut fault.watches[..3] {
         watch.seats[1].at = NOW - ms(9_000);
     }
-    // One that looks at it now may fail it as well, and it takes two to make it down.
+    // One peer isn't enough, because agent `c` could still fail and complete the quorum of two.
     assert!(plan(&fault, NOW).is_empty());
     let mut all = fault.clone();
     all.watches[..3].iter_mut().for_each(|watch| watch.seats[2].at = NOW - ms(8_000));
     assert_eq!(plan(&all, NOW).lose, ["a"]);
-    // It is not waited for without end, nor where each may speak for itself.
+
+    // The wait for the remaining peer has a timeout, and is skipped with a quorum of one.
     let mut late = fault.clone();
     late.watches[..3].iter_mut().for_each(|watch| watch.settles_ms = ms(9_999));
     assert_eq!(plan(&late, NOW).lose, ["a"]);
     let mut any = fault.clone();
     any.watches[..3].iter_mut().for_each(|watch| watch.needed = 1);
     assert_eq!(plan(&any, NOW).lose, ["a"]);
-    // Or they fail it too.
+
+    // If a peer sees the same failures, no agent is distrusted.
     for watch in &mut outage.watches[..3] {
         fail(&mut watch.seats[1], NOW - ms(9_000), NOW - ms(9_000));
     }
@@ -130,7 +138,8 @@ fn who_looked_before_it_failed_is_no_witness() {
 
 #[test]
 fn who_looks_last_when_an_outage_ends_is_not_at_fault() {
-    // All failed three targets for a minute; since then all but a have looked again.
+    // Three targets failed everywhere for a minute, and every agent except `a` has since seen them
+    // recover.
     let mut over = input(|_, _| false);
     for watch in &mut over.watches[..3] {
         fail(&mut watch.seats[0], NOW - ms(60_000), NOW - ms(9_000));
@@ -138,12 +147,15 @@ fn who_looks_last_when_an_outage_ends_is_not_at_fault() {
         succeed(&mut watch.seats[2], NOW - ms(3_000), NOW - ms(3_000));
     }
     assert!(plan(&over, NOW).is_empty());
-    // It looks too, and fails still.
+
+    // Agent `a` checks again and still fails.
     for watch in &mut over.watches[..3] {
         fail(&mut watch.seats[0], NOW - ms(60_000), NOW - ms(2_000));
     }
     assert_eq!(plan(&over, NOW).lose, ["a"]);
-    // What the others answered to its failure stands when they look once more.
+
+    // The peers' successful confirmation checks still contradict the failure after they check
+    // again.
     for watch in &mut over.watches[..3] {
         fail(&mut watch.seats[0], NOW - ms(9_000), NOW - ms(9_000));
         succeed(&mut watch.seats[1], NOW - ms(8_000), NOW - ms(1_000));
@@ -154,13 +166,14 @@ fn who_looks_last_when_an_outage_ends_is_not_at_fault() {
 
 #[test]
 fn one_region_that_is_well_does_not_take_the_votes_of_a_quorum() {
-    // Of three regions two hurt; a was found at fault before b had looked.
+    // Two of three regions are failing, and agent `a` was distrusted before `b` had checked.
     let mut outage = input(|agent, _| agent < 2);
     outage.agents[0].distrusted_at = Some(NOW - MIN_DISTRUST_MS);
     outage.open.insert((SubjectKind::Agent, "a".to_owned()));
     let said = plan(&outage, NOW);
     assert_eq!((said.lose.len(), said.regain), (0, vec!["a".to_owned()]));
-    // What a failed for long before is its own.
+
+    // If agent `a` was failing much earlier, its failures no longer corroborate those of `b`.
     for watch in &mut outage.watches {
         watch.seats[0].failing_since = Some(watch.seats[1].at - watch.settles_ms - ms(1));
     }
@@ -183,7 +196,8 @@ fn as_many_as_the_policy_asks_for_are_believed() {
 
 #[test]
 fn who_looks_last_is_not_at_fault_where_some_were_well_all_along() {
-    // Two of three failed three targets for a minute, and b has not looked again.
+    // Three targets failed for two of the three agents for a minute, and agent `b` hasn't checked
+    // again yet.
     let mut over = input(|_, _| false);
     for watch in &mut over.watches[..3] {
         succeed(&mut watch.seats[0], NOW - ms(3_000), NOW - ms(3_000));
@@ -195,15 +209,17 @@ fn who_looks_last_is_not_at_fault_where_some_were_well_all_along() {
 
 #[test]
 fn who_is_at_fault_says_nothing_about_the_others() {
-    // a breaks; c has lost its vote before, and has failed all it looks at for long.
+    // Agent `a` develops a fault. Agent `c` is already distrusted, and has long been failing every
+    // check.
     let mut broken = input(|agent, site| agent == 2 || (agent == 0 && site < 3));
     broken.agents[2].distrusted_at = Some(NOW - ms(1_000));
     broken.open.insert((SubjectKind::Agent, "c".to_owned()));
     for watch in &mut broken.watches {
         watch.seats[2].failing_since = Some(NOW - ms(600_000));
     }
+
     let mut many = broken.watches.clone();
-    // c is busier than b.
+    // Give agent `c` more targets than agent `b`.
     for (number, watch) in many.iter_mut().enumerate() {
         watch.host = format!("www.other-{number}.example");
         watch.seats.retain(|look| look.agent == "c");
@@ -221,13 +237,15 @@ fn trust_comes_back_to_who_watches_little_or_is_blocked_here_and_there() {
         input.open.insert((SubjectKind::Agent, "a".to_owned()));
         input
     };
-    // Two of its ten targets are looked at by others, and it sees both well again.
+
+    // Only two of the agent's ten targets are checked by peers, and both are healthy again.
     let mut alone = distrusted(input(|_, _| false));
     for watch in &mut alone.watches[2..] {
         watch.seats.truncate(1);
     }
     assert_eq!(plan(&alone, NOW).regain, ["a"]);
-    // Four of ten have been blocked for it since long before its fault.
+
+    // Four of the ten targets were blocking the agent long before its fault.
     let mut blocked = distrusted(input(|agent, site| agent == 0 && site < 4));
     for watch in &mut blocked.watches[..4] {
         watch.seats[0].failing_since = Some(lost - ms(3_600_000));
@@ -240,11 +258,13 @@ fn trust_comes_back_to_who_watches_little_or_is_blocked_here_and_there() {
 #[test]
 fn related_or_few_targets_are_no_fault_of_the_agent() {
     assert!(plan(&input(|agent, site| agent == 0 && site < 2), NOW).is_empty());
+
     let mut provider = input(|agent, site| agent == 0 && site < 6);
     for watch in &mut provider.watches[..6] {
         watch.network = Some("192.0.2.0/24".to_owned());
     }
     assert!(plan(&provider, NOW).is_empty(), "one network");
+
     let mut site = input(|agent, site| agent == 0 && site < 6);
     for (index, watch) in site.watches[..6].iter_mut().enumerate() {
         watch.host = format!("host-{index}.shop.example");
@@ -284,6 +304,7 @@ fn trust_comes_back_on_evidence_only() {
     broken.agents[0].distrusted_at = Some(lost);
     broken.open.insert((SubjectKind::Agent, "a".to_owned()));
     assert!(plan(&broken, NOW).is_empty());
+
     let mut well = input(|agent, site| agent == 0 && site < 2);
     well.agents.clone_from(&broken.agents);
     well.open.clone_from(&broken.open);
@@ -291,7 +312,9 @@ fn trust_comes_back_on_evidence_only() {
     assert_eq!((healed.regain.len(), healed.close.len()), (1, 1));
     well.agents[0].distrusted_at = Some(lost + ms(1));
     assert!(plan(&well, NOW).is_empty(), "not so fast");
-    // Looks from before say nothing, nor does silence, nor another that is at fault.
+
+    // Old observations, missing observations and agreement with another faulty agent are not
+    // evidence of recovery.
     let mut slow = input(|agent, site| agent == 0 && site < 1);
     slow.agents.clone_from(&broken.agents);
     slow.open.clone_from(&broken.open);
@@ -301,6 +324,7 @@ fn trust_comes_back_on_evidence_only() {
     assert!(plan(&slow, NOW).is_empty());
     let silent = Input { watches: Vec::new(), ..broken.clone() };
     assert!(plan(&silent, NOW).is_empty());
+
     let mut both = input(|agent, _| agent < 2);
     both.agents.clone_from(&broken.agents);
     both.open.clone_from(&broken.open);
@@ -308,6 +332,7 @@ fn trust_comes_back_on_evidence_only() {
         watch.seats[0].failing_since = Some(NOW - ms(600_000));
     }
     assert!(!plan(&both, NOW).regain.contains(&"a".to_owned()));
+
     let mut idle = silent;
     idle.agents[0].assigned = false;
     assert_eq!(plan(&idle, NOW).regain, ["a"], "it watches nothing any more");
@@ -323,10 +348,12 @@ fn a_region_whose_agents_broke_together_is_one_incident() {
     both.watches.retain(|watch| watch.seats[0].failing_since.is_some());
     both.watches.extend(second);
     both.agents.push(trusted("a2", "region-a"));
+
     let subjects = |plan: Plan| plan.open.iter().map(|f| f.subject).collect::<Vec<_>>();
     let together = plan(&both, NOW);
     assert_eq!(together.lose, ["a", "a2"]);
     assert_eq!(subjects(together), [SubjectKind::Region]);
+
     both.agents[0].distrusted_at = Some(NOW - ms(5_000));
     both.open.insert((SubjectKind::Agent, "a".to_owned()));
     let later = plan(&both, NOW);

@@ -1,8 +1,8 @@
-//! `alertmanager`: an alert for each incident in Prometheus Alertmanager.
+//! The `alertmanager` channel, which creates one Prometheus Alertmanager alert per incident.
 //!
-//! Alertmanager identifies an alert by its labels, and drops an alert that is not repeated. So
-//! everything that changes during an incident is an annotation, and [`Channel::remind`] repeats all
-//! alerts. It routes by labels too, so the members of a group are sent alone.
+//! Alertmanager identifies alerts by their labels, so anything that changes during an incident goes
+//! in an annotation. It drops alerts that aren't resent, so [`Channel::refresh_request`] resends
+//! them all. It also routes by label, so the members of a group are sent separately.
 
 use super::webhook::check_url;
 use super::words::{ended_at, lists, page, summary};
@@ -18,19 +18,19 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-/// Alertmanager ends an alert this long after its last repetition, ms. It is repeated each minute.
+/// How long Alertmanager keeps an alert after it was last sent. Alerts are resent every minute.
 const LASTS_MS: TimeDelta = TimeDelta::from_mins(4);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AlertmanagerConfig {
-    /// The part of the URL before `/api/v2/alerts`.
+    /// The base URL, without `/api/v2/alerts`.
     #[serde(deserialize_with = "trimmed")]
     pub url: String,
-    /// If the server needs one.
+    /// Bearer token, if the server requires one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
-    /// For basic authentication, instead of a token.
+    /// Username for basic authentication, as an alternative to `token`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -46,7 +46,7 @@ impl AlertmanagerConfig {
             ("username", FieldForm::Optional(&FieldForm::Key)),
             ("password", FieldForm::Optional(&FieldForm::Line)),
         ],
-        // It groups alerts itself.
+        // Send every change, because Alertmanager does its own grouping.
         is_read: false,
         forgets: true,
         ..KindInfo::PLAIN
@@ -69,6 +69,7 @@ impl Channel for AlertmanagerConfig {
         problems.extend(self.token.as_ref().and_then(|token| check_key("config.token", token)));
         problems.extend(self.username.as_ref().and_then(|name| check_key("config.username", name)));
         problems.extend(self.password.as_ref().and_then(|it| check_line("config.password", it)));
+
         let rule = match (&self.token, &self.username, &self.password) {
             (_, Some(_), None) | (_, None, Some(_)) => {
                 Some("and config.password must be set together")
@@ -98,8 +99,9 @@ impl Channel for AlertmanagerConfig {
             Content::Notice(_, circumstances) => circumstances.now,
             Content::Test { at } => *at,
         };
+
         let mut alerts = vec![lasting(alert.clone(), now)];
-        // A changed severity makes another alert, and ends the old one.
+        // Changing the severity label creates a new alert, so resolve the old alert.
         if let Some(old) =
             outgoing.reference.as_ref().filter(|old| old["labels"] != alert["labels"])
         {
@@ -122,7 +124,7 @@ impl Channel for AlertmanagerConfig {
     }
 }
 
-/// The alert. It has `endsAt` only if the incident is over.
+/// Builds the alert's JSON. `endsAt` is only set if the incident is resolved.
 fn alert(outgoing: &Outgoing) -> Value {
     let words = &outgoing.message;
     let text = [summary(words), lists(words)].join("\n\n");
@@ -134,9 +136,11 @@ fn alert(outgoing: &Outgoing) -> Value {
     if let Some(page) = page(words) {
         alert["generatorURL"] = json!(page);
     }
+
     let Content::Notice(notice, _) = &outgoing.content else { return alert };
     let (old, ended_at) = (outgoing.reference.as_ref(), ended_at(outgoing));
-    // The end of an incident ends the existing alert, whatever severity it reports.
+    // Reuse the existing labels on resolution even if the severity differs, so that the existing
+    // alert is resolved.
     let same =
         old.filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
     alert["labels"] = same.map_or_else(|| labels(notice), |old| old["labels"].clone());
@@ -150,24 +154,26 @@ fn alert(outgoing: &Outgoing) -> Value {
     alert
 }
 
-/// The monitor's labels, so that Alertmanager's routes can use them, and those of the incident.
+/// Builds the alert's labels from the incident. Includes the monitor's labels so that Alertmanager
+/// can route on them.
 fn labels(notice: &Notice) -> Value {
-    let name = |name: &str| {
+    let sanitise = |name: &str| {
         let letter = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
         let name: String = name.chars().map(letter).collect();
         if name.starts_with(|c: char| c.is_ascii_digit()) { format!("_{name}") } else { name }
     };
+
     let own = notice.labels.iter().filter(|(_, value)| !value.is_empty());
     let mut labels: Map<String, Value> =
-        own.map(|(label, value)| (name(label), json!(value))).collect();
+        own.map(|(label, value)| (sanitise(label), json!(value))).collect();
     labels.insert("alertname".to_owned(), json!("HyperVergeIncident"));
     labels.insert("incident".to_owned(), json!(notice.incident_id));
     labels.insert("severity".to_owned(), json!(notice.severity));
-    labels.insert(name(&notice.subject.kind), json!(notice.subject.name));
+    labels.insert(sanitise(&notice.subject.kind), json!(notice.subject.name));
     Value::Object(labels)
 }
 
-/// The alert of an open incident lasts until the next repetition.
+/// Sets an open alert's expiry far enough ahead that it lasts until the next refresh.
 fn lasting(mut alert: Value, now: Timestamp) -> Value {
     if alert["endsAt"].is_null() {
         alert["endsAt"] = json!(time(now.saturating_add(LASTS_MS)));

@@ -1,4 +1,5 @@
-//! `custom`: a request with JSON that the user wrote, with placeholders for what a notification says.
+//! The `custom` channel, which sends a user-defined JSON body with placeholders for the
+//! notification's content.
 
 use super::webhook::check_url;
 use super::{Channel, FieldForm, KindInfo, SecretText};
@@ -13,7 +14,8 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 const METHODS: [&str; 3] = ["POST", "PUT", "PATCH"];
-/// Headers that every request has, or that would change where it goes.
+/// Headers that users can't set, because we always send them or they would affect where the request
+/// goes.
 const OURS: [&str; 7] = [
     "host",
     "content-length",
@@ -31,13 +33,13 @@ pub struct CustomConfig {
     pub url: String,
     #[serde(default = "post", deserialize_with = "method")]
     pub method: String,
-    /// Values are secrets.
+    /// Additional request headers. Their values are treated as secrets.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// JSON with placeholders.
+    /// The JSON body template.
     #[serde(deserialize_with = "json")]
     pub body: String,
-    /// Sent when the incident is over. `None`: the same as `body`.
+    /// The body template for resolved incidents. Defaults to `body`.
     #[serde(default, deserialize_with = "some_json", skip_serializing_if = "Option::is_none")]
     pub resolved_body: Option<String>,
 }
@@ -50,7 +52,7 @@ fn method<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error
     String::deserialize(deserializer).map(|method| method.trim().to_ascii_uppercase())
 }
 
-/// JSON, or a text with JSON in it.
+/// Accepts either a JSON value or a string that contains JSON.
 fn json<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     Ok(match Value::deserialize(deserializer)? {
         Value::String(text) => text,
@@ -84,6 +86,7 @@ impl Channel for CustomConfig {
         if !METHODS.contains(&self.method.as_str()) {
             problems.push(FieldProblem::new("config.method", "must be POST, PUT or PATCH"));
         }
+
         if self.headers.len() > CUSTOM_HEADERS {
             let rule = format!("must have at most {CUSTOM_HEADERS} headers");
             problems.push(FieldProblem::new("config.headers", rule));
@@ -91,6 +94,7 @@ impl Channel for CustomConfig {
         for (name, value) in self.headers.iter().take(CUSTOM_HEADERS) {
             problems.extend(check_header(name, value));
         }
+
         let bodies = [("config.body", Some(&self.body))];
         for (field, body) in
             bodies.into_iter().chain([("config.resolved_body", self.resolved_body.as_ref())])
@@ -112,6 +116,7 @@ impl Channel for CustomConfig {
             form: Form::Secret,
             text,
         }));
+
         let form = Form::Text;
         secrets.push(SecretText { field: "config.body".into(), form, text: &mut self.body });
         let resolved = self.resolved_body.iter_mut();
@@ -131,6 +136,7 @@ impl Channel for CustomConfig {
         };
         let body = self.resolved_body.as_ref().filter(|_| is_over).unwrap_or(&self.body);
         let known = METHODS.iter().find(|method| **method == self.method);
+
         Payload::Http(HttpRequest {
             method: known.unwrap_or(&METHODS[0]),
             url: self.url.clone(),

@@ -1,4 +1,4 @@
-//! `discord`: messages in one Discord channel, through a webhook.
+//! The `discord` channel, which posts to a Discord channel through a webhook.
 
 use super::webhook::check_url;
 use super::words::{escape_markdown, fitted, lists, look, page, sender, summary};
@@ -14,16 +14,16 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Discord's code for a message to a forum that names no post.
+/// Discord's error code for a message sent to a forum channel without a thread.
 const NEEDS_POST: &str = "220001";
 
-/// Anyone with the webhook's URL can post, so everything after the host is secret.
+/// Discord webhook settings. Anyone with the URL can post, so everything after the host is secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiscordConfig {
     #[serde(deserialize_with = "trimmed")]
     pub url: String,
-    /// The channel is a forum. Each incident gets a post.
+    /// Whether the Discord channel is a forum, in which case each incident gets its own thread.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub forum: bool,
 }
@@ -35,7 +35,7 @@ impl DiscordConfig {
         ..KindInfo::PLAIN
     };
 
-    /// The post of the incident. It has the id of its first message.
+    /// Returns the ID of the incident's forum thread, which is also the ID of its first message.
     fn post<'a>(&self, outgoing: &'a Outgoing) -> Option<&'a str> {
         outgoing.reference.as_ref().and_then(Value::as_str).filter(|_| self.forum)
     }
@@ -61,16 +61,17 @@ impl Channel for DiscordConfig {
     }
 
     fn payload(&self, outgoing: &Outgoing) -> Payload {
-        // Without `wait`, Discord answers before it has stored the message.
+        // Set `wait` so that Discord only responds once it has stored the message.
         let url = parse_url(&self.url).map(|mut url| {
             url.query_pairs_mut().append_pair("wait", "true");
             url.query_pairs_mut().extend_pairs(self.post(outgoing).map(|id| ("thread_id", id)));
             url.to_string()
         });
         let url = url.unwrap_or_else(|_| self.url.clone());
+
         let mut message = message(outgoing);
         if self.forum && self.post(outgoing).is_none() {
-            // The name cannot change, so it leaves out the state.
+            // Omit the status tag from the thread name, because the name can't be changed later.
             let headline = &outgoing.message.headline;
             let topic = headline.split_once("] ").map_or(headline.as_str(), |(_, topic)| topic);
             message["thread_name"] = json!(fitted(topic, DISCORD_POST_CHARS, |_| None));
@@ -88,7 +89,8 @@ impl Channel for DiscordConfig {
         outgoing.reference.is_none().then(|| json!(id))
     }
 
-    /// Webhooks cannot reply to a message. So the first message is changed to the present state.
+    /// Edits the incident's first message to show the current state, since webhooks can't reply to
+    /// messages.
     fn follow_up(&self, outgoing: &Outgoing) -> Option<HttpRequest> {
         let id = outgoing.reference.as_ref()?.as_str()?;
         let mut url = parse_url(&self.url).ok()?;
@@ -102,7 +104,7 @@ impl Channel for DiscordConfig {
 
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
         match answer.status {
-            // Discord blocks the address of a sender that continues after this answer.
+            // Stop sending, because Discord bans IP addresses that keep causing these errors.
             401 | 403 | 404 => {
                 let why = format!("the webhook does not exist in Discord ({})", answer.why);
                 AttemptResult::Gone { why }
@@ -129,12 +131,13 @@ fn message(outgoing: &Outgoing) -> Value {
     let text = [summary(words), lists(words)].join("\n\n");
     let text =
         fitted(text.trim_end(), DISCORD_TEXT_CHARS.saturating_sub(links.len()), escape_markdown);
+
     let mut embed = json!({
         "title": fitted(&words.headline, DISCORD_TITLE_CHARS, escape_markdown),
-        // The title links to the incident.
+        // The incident link is omitted here, because the title already links to it.
         "description": format!("{links}\n{text}").trim_start(),
         "color": look(outgoing).colour(),
-        // Footers have no markup.
+        // Footers don't support Markdown, so they need no escaping.
         "footer": { "text": fitted(&sender(outgoing), DISCORD_FOOTER_CHARS, |_| None) },
     });
     if let Some(page) = page(words) {

@@ -1,4 +1,4 @@
-//! `email`: one mail for each recipient, through the operator's mail server.
+//! The `email` channel, which sends through the operator's SMTP server.
 
 use super::{Channel, FieldForm, KindInfo, list};
 use crate::notification::limits::{EMAIL_BYTES, EMAIL_RECIPIENTS};
@@ -6,7 +6,7 @@ use crate::notification::{Outgoing, Payload};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
-/// Each address gets a mail of its own.
+/// Email channel settings. Each recipient gets a separate email.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EmailConfig {
@@ -45,6 +45,7 @@ pub(crate) fn check_recipients(to: &[String], field: &str) -> Vec<FieldProblem> 
         let rule = format!("must hold 1 to {EMAIL_RECIPIENTS} addresses");
         return vec![FieldProblem::new(field, rule)];
     }
+
     let mut problems = Vec::new();
     for (index, address) in to.iter().enumerate() {
         let field = format!("{field}[{index}]");
@@ -57,23 +58,25 @@ pub(crate) fn check_recipients(to: &[String], field: &str) -> Vec<FieldProblem> 
     problems
 }
 
-/// Whether `text` is a plain `local@domain` in ASCII. Quoted local parts, comments and address
-/// literals are valid, but nobody uses them for notifications. Without them, an address cannot
-/// change a header or an SMTP command.
+/// Returns `true` if `text` is a plain ASCII `local@domain` address.
+///
+/// Quoted local parts, comments and address literals are valid but not used for notifications in
+/// practice. Rejecting them prevents header and SMTP command injection.
 pub(crate) fn is_address(text: &str) -> bool {
     let Some((local, domain)) = text.rsplit_once('@') else { return false };
     let atom = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-/=?^_`{|}~.".contains(&b);
-    let label = |label: &str| {
+    let is_valid_label = |label: &str| {
         (1..=63).contains(&label.len())
             && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-')
             && !label.starts_with('-')
             && !label.ends_with('-')
     };
+
     text.len() <= EMAIL_BYTES
         && (1..=64).contains(&local.len())
         && local.bytes().all(atom)
         && local.split('.').all(|part| !part.is_empty())
-        && domain.split('.').all(label)
+        && domain.split('.').all(is_valid_label)
 }
 
 #[cfg(test)]
@@ -94,6 +97,7 @@ mod tests {
             ChannelConfig::read(ChannelKind::Email, json!({"to": " a@b.example, c@b.example"}));
         let recipients = typed.map(|config| config.recipients());
         assert_eq!(recipients, Ok(vec!["a@b.example".to_owned(), "c@b.example".to_owned()]));
+
         for bad in [
             "",
             "a",

@@ -1,4 +1,5 @@
-//! `google_chat`: cards in a Google Chat space, through a webhook. Each incident has a thread.
+//! The `google_chat` channel, which posts cards to a Google Chat space through a webhook, with one
+//! thread per incident.
 
 use super::webhook::check_url;
 use super::words::{fitted, links, lists, sender, summary};
@@ -12,7 +13,8 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Anyone with the webhook's URL can post, so everything after the host is secret.
+/// Google Chat webhook settings. Anyone with the URL can post, so everything after the host is
+/// secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GoogleChatConfig {
@@ -46,7 +48,7 @@ impl Channel for GoogleChatConfig {
         if let (Content::Notice(notice, _), Ok(mut parsed)) = (&outgoing.content, parse_url(&url))
             && notice.collected.is_none()
         {
-            // Without this option, Google ignores the key and starts a new thread.
+            // Without this option, Google Chat ignores `threadKey` and starts a new thread.
             let option = "REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD";
             parsed.query_pairs_mut().append_pair("messageReplyOption", option);
             url = parsed.to_string();
@@ -60,19 +62,21 @@ impl Channel for GoogleChatConfig {
     }
 }
 
-/// Everything is in a card, because the field `text` has markup that cannot be escaped.
+/// Builds the message as a card, because markup can't be escaped in the plain `text` field.
 fn message(outgoing: &Outgoing) -> Value {
     let words = &outgoing.message;
     let title = fitted(&words.headline, CHAT_TITLE_CHARS, |c| (c == '<').then_some("‹"));
     let texts = [summary(words), lists(words), sender(outgoing)];
     let paragraph = |text: &String| json!({ "textParagraph": { "text": fitted(text, CHAT_TEXT_CHARS, escape) } });
-    // Google refuses an empty paragraph.
+    // Google Chat rejects empty paragraphs.
     let mut widgets: Vec<Value> = texts.iter().filter(|it| !it.is_empty()).map(paragraph).collect();
+
     let button = |(label, url): (&str, String)| json!({ "text": label, "onClick": { "openLink": { "url": url } } });
     let buttons: Vec<Value> = links(outgoing).into_iter().map(button).collect();
     if !buttons.is_empty() {
         widgets.push(json!({ "buttonList": { "buttons": buttons } }));
     }
+
     let card = json!({ "header": { "title": title }, "sections": [{ "widgets": widgets }] });
     json!({ "fallbackText": title, "cardsV2": [{ "cardId": "notification", "card": card }] })
 }

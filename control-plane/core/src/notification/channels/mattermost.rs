@@ -1,4 +1,4 @@
-//! `mattermost`: messages in one Mattermost channel, through an incoming webhook.
+//! The `mattermost` channel, which posts to a Mattermost channel through an incoming webhook.
 
 use super::webhook::check_url;
 use super::words::{escape_markdown, fitted, links, lists, look, sender, summary};
@@ -11,7 +11,8 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Anyone with the webhook's URL can post, so everything after the host is secret.
+/// Mattermost webhook settings. Anyone with the URL can post, so everything after the host is
+/// secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MattermostConfig {
@@ -68,7 +69,8 @@ fn escape(c: char) -> Option<&'static str> {
     escape_mention(c).or_else(|| escape_markdown(c))
 }
 
-/// The server also turns Slack's `<!channel>` and `<url|name>` into mentions and links.
+/// Escapes mentions, including Slack's `<!channel>` and `<url|name>` syntax, which Mattermost also
+/// interprets.
 fn escape_mention(c: char) -> Option<&'static str> {
     match c {
         '@' => Some("@\u{200b}"),

@@ -1,9 +1,11 @@
-//! The kinds of channels: how each is configured, what it sends, and what an answer means.
+//! Notification channels: their configuration, payloads and response handling.
 //!
-//! To add a kind that sends by HTTP, write a file with its configuration, implement [`Channel`] for
-//! it, and add it to `channels!`. The API, storage, secrets, sending and metrics need no change.
-//! Write the OpenAPI document again (`hyperverge-control-plane openapi > docs/openapi.json`), and
-//! describe the kind in `docs/reference/channels.md`.
+//! To add an HTTP-based channel kind:
+//!
+//! 1. Create a module with its configuration type, and implement [`Channel`] for that type.
+//! 2. Add the type to `channels!`. The API, storage, secrets, sending and metrics need no changes.
+//! 3. Run `hyperverge-control-plane openapi > docs/openapi.json`.
+//! 4. Document the kind in `docs/reference/channels.md`.
 
 mod alertmanager;
 mod custom;
@@ -61,95 +63,100 @@ use std::borrow::Cow;
 use std::ops::{Deref, DerefMut};
 use strum::VariantArray;
 
-/// The rules of one kind of channel.
+/// The provider-specific behaviour of a notification channel.
 pub trait Channel: Send + Sync {
-    /// Every rule that the configuration breaks.
+    /// Validates the configuration and returns all errors.
     fn check(&self) -> Vec<FieldProblem>;
 
-    /// Each gets a delivery of its own. A channel with a single destination has one empty
-    /// recipient.
+    /// Returns the recipients, each of which gets its own delivery. A channel with a single
+    /// destination returns one empty string.
     fn recipients(&self) -> Vec<String> {
         vec![String::new()]
     }
 
-    /// The texts of the configuration that hold secrets.
+    /// Returns the configuration fields that contain secrets.
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         Vec::new()
     }
 
-    /// The URL that gets the secrets. Stored ones are never sent to another host.
+    /// Returns the URL to which the secrets are sent. Stored secrets are never sent to a different
+    /// host.
     fn destination(&self) -> Option<&str>;
 
-    /// What carries a message.
+    /// Builds the payload that delivers `outgoing`.
     fn payload(&self, outgoing: &Outgoing) -> Payload;
 
-    /// Whether the body of a successful answer is needed. Otherwise it is not read.
+    /// Returns `true` if the body of a successful response should be read.
     fn reads_answers(&self) -> bool {
         false
     }
 
-    /// What the answer to an HTTP request means.
+    /// Interprets the provider's HTTP response.
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
         answer.by_status()
     }
 
-    /// Asks a provider that only queues messages what became of this one. `answer` is its acceptance.
+    /// Builds a request for a message's delivery status, for providers that queue messages. Takes
+    /// the body of the response that accepted the message.
     fn receipt(&self, _answer: &str) -> Option<HttpRequest> {
         None
     }
 
-    /// What the answer to that request means. `None`: the provider does not know yet.
+    /// Interprets the response to a receipt request. Returns `None` if the provider doesn't know
+    /// the outcome yet.
     fn judge_receipt(&self, _: &HttpAnswer) -> Option<AttemptResult> {
         None
     }
 
-    /// What identifies the message at the provider, from its answer. Later messages about the
-    /// incident get it as [`Outgoing::reference`].
+    /// Extracts the provider's identifier for a message from its response. Later messages about the
+    /// same incident receive it as [`OutgoingMessage::reference`].
     fn reference(&self, _: &Outgoing, _answer: &str) -> Option<Value> {
         None
     }
 
-    /// A request after an accepted message, for example to change the first one. If it fails,
-    /// nothing else changes.
+    /// Builds a request to send after a message is accepted, for example to edit the incident's
+    /// first message. Failure of this request doesn't affect the delivery.
     fn follow_up(&self, _: &Outgoing) -> Option<HttpRequest> {
         None
     }
 
-    /// Repeats the state of incidents each minute, for a kind that [forgets](KindInfo::forgets).
-    /// `references` are those of open incidents and of some that ended recently. `now` in ms.
+    /// Builds the request that resends alerts every minute, for receivers whose [alerts
+    /// expire](KindInfo::alerts_expire). `references` covers open and recently resolved incidents.
     fn remind(&self, _references: Vec<Value>, _now: Timestamp) -> Option<HttpRequest> {
         None
     }
 }
 
-/// A text with secrets in it.
+/// A configuration field that contains secrets.
 #[derive(Debug)]
 pub struct SecretText<'a> {
-    /// As errors name it: `config.url`.
+    /// The field's path as shown in errors, such as `config.url`.
     pub field: Cow<'static, str>,
     pub form: Form,
     pub text: &'a mut String,
 }
 
-/// What all channels of a kind have in common.
+/// Static properties of a channel kind.
 #[derive(Debug, Clone, Copy)]
 pub struct KindInfo {
-    /// A `config`, as errors show it.
+    /// An example `config` to show in error messages.
     pub example: &'static str,
-    /// The fields of `config`.
+    /// The names and types of the fields in `config`.
     pub fields: &'static [(&'static str, FieldForm)],
     /// Whether the control plane creates a signing secret for each channel.
     pub is_signed: bool,
-    /// Whether people read it. They get fewer messages, and programs get every change.
+    /// Whether messages are read by humans, who get fewer messages. Automated receivers get every
+    /// change.
     pub is_read: bool,
-    /// Whether the receiver forgets alerts that are not repeated. It gets each incident alone.
+    /// Whether the receiver drops alerts that aren't resent. Such receivers get each incident
+    /// separately.
     pub forgets: bool,
-    /// How many requests the provider allows at once.
+    /// Maximum number of concurrent requests that the provider allows.
     pub connections: usize,
 }
 
 impl KindInfo {
-    /// The values of most kinds.
+    /// Default values, which suit most channel kinds.
     const PLAIN: Self = Self {
         example: "",
         fields: &[],
@@ -160,29 +167,29 @@ impl KindInfo {
     };
 }
 
-/// What a field of `config` holds.
+/// The type of a field in a channel's `config`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FieldForm {
     Url,
-    /// Mail addresses.
+    /// A list of email addresses.
     Addresses,
-    /// A key, token or id: characters without a space.
+    /// A key, token or ID, which can't contain spaces.
     Key,
-    /// A password: any characters on one line.
+    /// A password, which can contain any characters but must be a single line.
     Line,
-    /// Phone numbers.
+    /// A list of phone numbers.
     Numbers,
-    /// `true` or `false`.
+    /// A boolean.
     Flag,
-    /// Any JSON.
+    /// An arbitrary JSON value.
     Json,
-    /// Texts by name.
+    /// A map from names to strings.
     Texts,
-    /// It may be left out.
+    /// A field of the given type that may be omitted.
     Optional(&'static Self),
 }
 
-/// The rule of a [`FieldForm::Key`].
+/// Validates a [`ConfigFieldType::Key`] field.
 fn check_key(field: &str, text: &str) -> Option<FieldProblem> {
     let fits = (1..=CHANNEL_KEY_CHARS).contains(&text.len());
     let is_plain = text.chars().all(|c| c.is_ascii_graphic());
@@ -191,14 +198,14 @@ fn check_key(field: &str, text: &str) -> Option<FieldProblem> {
     (!fits || !is_plain).then(|| FieldProblem::new(field, rule))
 }
 
-/// The rule of a [`FieldForm::Line`].
+/// Validates a [`ConfigFieldType::Password`] field.
 fn check_line(field: &str, text: &str) -> Option<FieldProblem> {
     let fits = (1..=CHANNEL_KEY_CHARS).contains(&text.chars().count());
     let rule = format!("must be 1 to {CHANNEL_KEY_CHARS} characters on one line");
     (!fits || text.contains(char::is_control)).then(|| FieldProblem::new(field, rule))
 }
 
-/// Reads a list, or one text with commas between the items.
+/// Deserialises either a list or a comma-separated string.
 pub(crate) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
@@ -213,7 +220,7 @@ pub(crate) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Str
     Ok(list.into_iter().map(|item| item.trim().to_owned()).collect())
 }
 
-/// Reads an id that may be written as a number.
+/// Deserialises an ID from either a string or a number.
 fn key<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     match Value::deserialize(deserializer)? {
         Value::String(text) => Ok(text.trim().to_owned()),
@@ -224,7 +231,7 @@ fn key<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
 
 macro_rules! channels {
     ($(#[doc = $text:literal] $kind:ident($config:ident),)+) => {
-        /// How a channel sends.
+        /// The service or protocol that a channel uses to send notifications.
         #[derive(
             Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize,
             VariantArray, strum::IntoStaticStr,
@@ -236,7 +243,7 @@ macro_rules! channels {
         }
 
         impl ChannelKind {
-            /// What all its channels have in common.
+            /// Returns the static properties of this channel kind.
             pub fn info(self) -> &'static KindInfo {
                 match self {
                     $(Self::$kind => &$config::INFO,)+
@@ -252,7 +259,8 @@ macro_rules! channels {
         }
 
         impl ChannelConfig {
-            /// Reads a stored configuration, which was checked before.
+            /// Deserialises a stored configuration, which is assumed to have been validated
+            /// already.
             pub fn stored(
                 kind: ChannelKind,
                 config: Value,
@@ -262,7 +270,7 @@ macro_rules! channels {
                 }
             }
 
-            /// The kind that it configures.
+            /// Returns the kind of channel that this configuration is for.
             pub fn kind(&self) -> ChannelKind {
                 match self {
                     $(Self::$kind(_) => ChannelKind::$kind,)+
@@ -270,7 +278,7 @@ macro_rules! channels {
             }
         }
 
-        /// The rules of a configuration are those of its kind.
+        /// Dispatches to the `Channel` implementation for the configuration's kind.
         impl Deref for ChannelConfig {
             type Target = dyn Channel;
 
@@ -292,47 +300,47 @@ macro_rules! channels {
 }
 
 channels! {
-    /// Standard Webhooks: a signed POST.
+    /// A signed POST request that follows the Standard Webhooks specification.
     Webhook(WebhookConfig),
-    /// SMTP.
+    /// Email over SMTP.
     Email(EmailConfig),
-    /// An incoming webhook of Slack.
+    /// A Slack incoming webhook.
     SlackWebhook(SlackWebhookConfig),
-    /// A workflow of Microsoft Teams.
+    /// A Microsoft Teams workflow.
     Teams(TeamsConfig),
-    /// A webhook of Discord.
+    /// A Discord webhook.
     Discord(DiscordConfig),
-    /// A bot of Telegram.
+    /// A Telegram bot.
     Telegram(TelegramConfig),
-    /// Push messages by ntfy.
+    /// Push notifications through ntfy.
     Ntfy(NtfyConfig),
     /// Alerts in PagerDuty.
     Pagerduty(PagerDutyConfig),
     /// Alerts in Jira Service Management or Opsgenie.
     Opsgenie(OpsgenieConfig),
-    /// A bot of Slack.
+    /// A Slack bot.
     Slack(SlackConfig),
-    /// A request with JSON that the user wrote.
+    /// An HTTP request with a user-defined JSON body.
     Custom(CustomConfig),
     /// Alerts in Prometheus Alertmanager.
     Alertmanager(AlertmanagerConfig),
-    /// A webhook of Google Chat.
+    /// A Google Chat webhook.
     GoogleChat(GoogleChatConfig),
-    /// An incoming webhook of Mattermost.
+    /// A Mattermost incoming webhook.
     Mattermost(MattermostConfig),
-    /// Push messages by Pushover.
+    /// Push notifications through Pushover.
     Pushover(PushoverConfig),
-    /// SMS or phone calls by Twilio.
+    /// SMS or phone calls through Twilio.
     Twilio(TwilioConfig),
 }
 
-/// A word that is no kind of channel.
+/// The error returned when parsing an unrecognised channel kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("must be one of {}", ChannelKind::VARIANTS.iter().map(|kind| kind.as_str()).collect::<Vec<_>>().join(", "))]
 pub struct UnknownChannelKind;
 
 impl ChannelKind {
-    /// The word in the database and the API.
+    /// Returns the name used in the database and the API.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -347,7 +355,7 @@ impl std::fmt::Display for ChannelKind {
 impl std::str::FromStr for ChannelKind {
     type Err = UnknownChannelKind;
 
-    /// Also reads `E-Mail` and `slack-webhook`.
+    /// Ignores case, hyphens and underscores, so `E-Mail` and `slack-webhook` are accepted.
     fn from_str(word: &str) -> Result<Self, Self::Err> {
         let plain = |word: &str| word.trim().replace(['-', '_'], "").to_ascii_lowercase();
         let word = plain(word);
@@ -357,11 +365,11 @@ impl std::str::FromStr for ChannelKind {
 }
 
 impl ChannelConfig {
-    /// Reads the `config` that somebody wrote for a channel of this kind, and checks it. A
-    /// reference to a named secret passes, and [`fill_channel`] checks its value.
+    /// Parses and validates a user-supplied `config`. References to named secrets are accepted
+    /// here, and their values are validated by [`resolve_channel_secrets`].
     pub fn read(kind: ChannelKind, config: Value) -> Result<Self, Vec<FieldProblem>> {
         let config = Self::stored(kind, config).map_err(|_| {
-            // The error would quote the input, which may have secrets.
+            // Discard serde's error, because it quotes the input, which may contain secrets.
             let rule = format!("must be {} for a channel of kind {kind}", kind.info().example);
             vec![FieldProblem::new("config", rule)]
         })?;

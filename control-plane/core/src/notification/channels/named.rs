@@ -1,4 +1,4 @@
-//! Checks and fills the references of a channel to named secrets.
+//! Validates and resolves references to named secrets in channel configurations.
 
 use super::{ChannelConfig, SecretText};
 use crate::secrets::Form;
@@ -11,7 +11,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Each field that refers to a secret, with the name of the secret in lower case.
+/// Returns the field path and lowercase secret name of every secret reference in `config`.
 pub fn channel_secret_names(config: &ChannelConfig) -> BTreeSet<(String, String)> {
     let mut found = BTreeSet::new();
     for secret in config.clone().secrets() {
@@ -20,7 +20,7 @@ pub fn channel_secret_names(config: &ChannelConfig) -> BTreeSet<(String, String)
     found
 }
 
-/// The configuration with a harmless text in place of each reference.
+/// Returns a copy of `config` with each secret reference replaced by a dummy value.
 pub fn with_stand_ins(config: &ChannelConfig) -> ChannelConfig {
     let mut config = config.clone();
     for secret in config.secrets() {
@@ -32,10 +32,13 @@ pub fn with_stand_ins(config: &ChannelConfig) -> ChannelConfig {
     config
 }
 
-/// The configuration with the values of `secrets`. Other references stay text.
+/// Returns a copy of `config` with references replaced by their values from `secrets`. Unknown
+/// references are left unchanged.
 ///
 /// # Errors
-/// The fields that send a secret to another host than its own, or cannot take its value.
+///
+/// Returns an error for each field that would send a secret to a host it isn't allowed to reach, or
+/// for which the secret's value is invalid.
 pub fn fill_channel(
     config: &ChannelConfig,
     secrets: &NamedSecrets,
@@ -45,9 +48,11 @@ pub fn fill_channel(
         size.add(&secret.field, secret.text, secrets);
     }
     size.check()?;
+
     for secret in whole.secrets() {
         fill(secret, |name| secrets.get(name).map(|secret| secret.value.clone()));
     }
+
     let mut problems: Vec<_> = whole.check().iter().map(unfit).collect();
     if problems.is_empty() {
         let receiver = whole.destination().unwrap_or_default();
@@ -58,7 +63,8 @@ pub fn fill_channel(
     if problems.is_empty() { Ok(whole) } else { Err(problems) }
 }
 
-/// The errors of a configuration with stand-ins, with those of references that have none.
+/// Validates `config` using dummy secret values, and reports references in fields that don't allow
+/// them.
 pub(super) fn check(config: &ChannelConfig) -> Vec<FieldProblem> {
     let checked = with_stand_ins(config);
     let fields = referring(&json!({ "config": checked }));

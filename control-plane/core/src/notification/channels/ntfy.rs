@@ -1,4 +1,4 @@
-//! `ntfy`: push messages to phones, through ntfy.sh or your own server.
+//! The `ntfy` channel, which sends push notifications through ntfy.sh or a self-hosted server.
 
 use super::webhook::check_url;
 use super::words::{Urgency, fitted, lists, look, page, summary};
@@ -12,14 +12,15 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// On an open server, anyone who knows the topic can read and write, so it is secret.
+/// ntfy settings. The topic is secret, because anyone who knows it can read and publish on a public
+/// server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NtfyConfig {
-    /// The address of the topic in a browser.
+    /// The topic's URL, as opened in a browser.
     #[serde(deserialize_with = "trimmed")]
     pub url: String,
-    /// If the topic is protected.
+    /// Access token, if the topic is protected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
 }
@@ -32,7 +33,8 @@ impl NtfyConfig {
     };
 }
 
-/// The server's address, and the topic. The address keeps the credentials of `?auth=`.
+/// Splits a topic URL into the server URL and the topic name. The server URL keeps any `?auth=`
+/// credentials.
 fn parts(url: &str) -> Option<(String, String)> {
     let mut url = parse_url(url).ok()?;
     let topic = url.path().trim_matches('/').to_owned();
@@ -84,9 +86,10 @@ impl Channel for NtfyConfig {
             Urgency::Critical => (5, "rotating_light"),
             Urgency::Warning => (4, "warning"),
             Urgency::Info => (3, "information_source"),
-            // The end of an incident makes no sound.
+            // Use a low priority so that recovery notifications are silent.
             Urgency::Good => (2, "white_check_mark"),
         };
+
         let mut body = json!({
             "topic": topic,
             "title": fitted(&words.headline, NTFY_TITLE_CHARS, |_| None),
@@ -97,6 +100,7 @@ impl Channel for NtfyConfig {
         if let Some(page) = page(words) {
             body["click"] = json!(page);
         }
+
         let buttons = words.actions.iter();
         let buttons: Vec<_> = buttons
             .map(|link| json!({ "action": "view", "label": link.label, "url": link.url }))
@@ -104,6 +108,7 @@ impl Channel for NtfyConfig {
         if !buttons.is_empty() {
             body["actions"] = json!(buttons);
         }
+
         let request = HttpRequest::new(server, &body);
         Payload::Http(match &self.token {
             Some(token) => request.authorized(format!("Bearer {}", token.trim())),

@@ -1,5 +1,5 @@
-//! `opsgenie`: an alert for each incident in Jira Service Management or Opsgenie, which have the
-//! same API.
+//! The `opsgenie` channel, which creates one alert per incident in Jira Service Management or
+//! Opsgenie. Both use the same API.
 
 use super::webhook::check_url;
 use super::words::{Urgency, ended_at, fitted, lists, page, sender, summary, urgency};
@@ -17,10 +17,10 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OpsgenieConfig {
-    /// The key of an API integration, not of a person.
+    /// The key of an API integration, rather than a personal API key.
     #[serde(deserialize_with = "trimmed")]
     pub api_key: String,
-    /// The part of the URL before `/v2/alerts`.
+    /// The base URL, without `/v2/alerts`.
     #[serde(default = "jira", deserialize_with = "trimmed")]
     pub url: String,
 }
@@ -33,7 +33,7 @@ impl OpsgenieConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"api_key": "01234567-…"}"#,
         fields: &[("api_key", FieldForm::Key), ("url", FieldForm::Optional(&FieldForm::Url))],
-        // Each alert ends on its own, so it cannot be part of a summary.
+        // Alerts are resolved individually, so they can't be combined into a digest.
         is_read: false,
         ..KindInfo::PLAIN
     };
@@ -80,9 +80,11 @@ impl Channel for OpsgenieConfig {
         let text: Vec<String> = text.into_iter().filter(|part| !part.is_empty()).collect();
         let text = fitted(&text.join("\n\n"), OPSGENIE_TEXT_CHARS, |_| None);
         let priority = priority(outgoing);
-        // Without `identifierType`, a call is accepted but changes nothing.
+
+        // Without `identifierType`, the API accepts the request but does nothing.
         let (url, body) = match kind {
-            // Jira cannot change an alert's text. A channel that joins late has no alert yet.
+            // Add a note, because Jira can't edit an alert's text. A channel that missed the
+            // opening has no alert yet, so it falls through to create one.
             NoticeKind::Widened if outgoing.opening_id.is_some() => (
                 format!("{alerts}/{alias}/notes?identifierType=alias"),
                 json!({ "note": text, "source": "HyperVerge" }),
@@ -103,7 +105,7 @@ impl Channel for OpsgenieConfig {
         Payload::Http(self.request(url, &body))
     }
 
-    /// Closes the alert of a test, and gives an alert its higher priority.
+    /// Closes a test alert, or raises the priority of an alert whose severity has increased.
     fn follow_up(&self, outgoing: &Outgoing) -> Option<HttpRequest> {
         let url =
             |action| format!("{}/{}/{action}?identifierType=alias", self.alerts(), alias(outgoing));
@@ -126,7 +128,8 @@ impl Channel for OpsgenieConfig {
     }
 }
 
-/// An account has one open alert for an alias, whichever team's key sent it. So each channel has its own.
+/// Returns the alert's alias. It includes the channel ID, because aliases are deduplicated across
+/// all teams in an account.
 fn alias(outgoing: &Outgoing) -> String {
     match (&outgoing.content, outgoing.channel_id) {
         (Content::Notice(notice, _), Some(channel)) => format!("{}-{channel}", notice.incident_id),

@@ -1,4 +1,5 @@
-//! `pagerduty`: an alert for each incident, through the Events API v2. It ends with the incident.
+//! The `pagerduty` channel, which triggers and resolves one alert per incident through the Events
+//! API v2.
 
 use super::webhook::check_url;
 use super::words::{Urgency, ended_at, fitted, page, page_label, urgency};
@@ -17,7 +18,7 @@ pub struct PagerDutyConfig {
     /// The integration key of an Events API v2 integration.
     #[serde(deserialize_with = "trimmed")]
     pub routing_key: String,
-    /// Accounts in Europe have another one.
+    /// The base URL of the Events API. Accounts in the EU need to override the default.
     #[serde(default = "pagerduty", deserialize_with = "trimmed")]
     pub url: String,
 }
@@ -30,7 +31,7 @@ impl PagerDutyConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"routing_key": "R0123…"}"#,
         fields: &[("routing_key", FieldForm::Key), ("url", FieldForm::Optional(&FieldForm::Url))],
-        // Each alert ends on its own, so it cannot be part of a summary.
+        // Alerts are resolved individually, so they can't be combined into a digest.
         is_read: false,
         ..KindInfo::PLAIN
     };
@@ -62,7 +63,7 @@ impl Channel for PagerDutyConfig {
         Payload::Http(self.request(event(outgoing)))
     }
 
-    /// Ends the alert of a test.
+    /// Resolves the alert created by a test notification.
     fn follow_up(&self, outgoing: &Outgoing) -> Option<HttpRequest> {
         let is_test = matches!(outgoing.content, Content::Test { .. });
         is_test.then(|| self.request(resolve(&test_key(outgoing))))
@@ -95,6 +96,7 @@ fn event(outgoing: &Outgoing) -> Value {
         Urgency::Warning => "warning",
         Urgency::Info | Urgency::Good => "info",
     };
+
     let mut details: Map<String, Value> =
         words.facts.iter().map(|fact| (fact.label.to_owned(), json!(fact.text))).collect();
     for (name, list) in [("Affected", &words.members), ("Regions", &words.regions)] {
@@ -102,6 +104,7 @@ fn event(outgoing: &Outgoing) -> Value {
             details.insert(name.to_owned(), json!(list));
         }
     }
+
     let mut event = json!({
         "event_action": "trigger",
         "dedup_key": key,

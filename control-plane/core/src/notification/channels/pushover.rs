@@ -1,4 +1,4 @@
-//! `pushover`: push messages to the phones of a person or a group.
+//! The `pushover` channel, which sends push notifications to a Pushover user or group.
 
 use super::webhook::check_url;
 use super::words::{Urgency, fitted, lists, page, page_label, summary, urgency};
@@ -14,10 +14,10 @@ use serde_json::json;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PushoverConfig {
-    /// The API token of an application.
+    /// The Pushover application's API token.
     #[serde(deserialize_with = "trimmed")]
     pub token: String,
-    /// The key of a user or a group.
+    /// The recipient's user or group key.
     #[serde(deserialize_with = "trimmed")]
     pub user: String,
     #[serde(default = "pushover", deserialize_with = "trimmed")]
@@ -41,7 +41,7 @@ impl PushoverConfig {
     };
 }
 
-/// The fields of an answer that name a wrong key, or say why nobody gets the message.
+/// The response fields that identify an invalid key, or explain why the message reached nobody.
 #[derive(Default, Deserialize)]
 struct Answer {
     info: Option<String>,
@@ -70,19 +70,21 @@ impl Channel for PushoverConfig {
 
     fn payload(&self, outgoing: &Outgoing) -> Payload {
         let words = &outgoing.message;
-        // The text is cut before the links are added, so that they stay whole.
+        // Truncate the text before appending the links, so that the links stay intact.
         let links = words.actions.iter().map(|link| format!("\n{}: {}", link.label, link.url));
         let links =
             Some(links.collect::<String>()).filter(|it| it.len() < PUSHOVER_TEXT_CHARS * 2 / 3);
         let links = links.unwrap_or_default();
         let text = [summary(words), lists(words)].join("\n\n");
         let text = fitted(text.trim_end(), PUSHOVER_TEXT_CHARS - links.len(), |_| None);
+
         let priority = match urgency(outgoing) {
-            // It sounds during quiet hours too.
+            // High priority bypasses the user's quiet hours.
             Urgency::Critical => 1,
             Urgency::Warning | Urgency::Info => 0,
             Urgency::Good => -1,
         };
+
         let mut body = json!({
             "token": self.token,
             "user": self.user,
@@ -112,7 +114,8 @@ impl Channel for PushoverConfig {
                 let why = "Pushover has no active device of this user".to_owned();
                 return AttemptResult::Undeliverable { why };
             }
-            // Pushover blocks addresses that repeat a refused request. 429 lasts until next month.
+            // Don't retry, because Pushover bans IP addresses that repeat rejected requests. HTTP
+            // 429 means that the monthly quota is used up.
             400..=499 => return AttemptResult::Undeliverable { why: answer.why },
             _ => return answer.by_status(),
         };

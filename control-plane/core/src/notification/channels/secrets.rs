@@ -1,4 +1,5 @@
-//! Secrets of a channel. Its kind says which texts hold them.
+//! Redacts and restores the secrets in channel configurations. Each channel kind declares which
+//! fields contain secrets.
 
 use super::ChannelConfig;
 use crate::secrets::{MARKER, percent_decoded, with_secrets};
@@ -7,12 +8,13 @@ use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::redaction::Redactor;
 use std::borrow::Cow;
 
-/// Characters between the parts of a URL or a header. A receiver may repeat a single part.
+/// Separators used to split a secret URL or header, because a receiver may echo just one part of
+/// it.
 const SEPARATORS: [char; 6] = ['/', '?', '&', '=', ' ', ':'];
-/// Bytes of the shortest part that may be a key.
+/// Parts shorter than this are assumed not to be keys.
 const PART_BYTES: usize = 8;
 
-/// The configuration with the marker in place of each secret.
+/// Returns a copy of `config` with each secret replaced by the redaction marker.
 pub fn redact_channel(config: &ChannelConfig) -> ChannelConfig {
     let mut shown = config.clone();
     for secret in shown.secrets() {
@@ -21,12 +23,12 @@ pub fn redact_channel(config: &ChannelConfig) -> ChannelConfig {
     shown
 }
 
-/// The answer of a receiver, with the marker in place of the channel's secrets. Some answers repeat
-/// the URL.
+/// Redacts the channel's secrets from a response body, since some receivers echo the request URL.
 pub fn redact_answer(config: &ChannelConfig, answer: &str) -> String {
     if answer.is_empty() {
         return String::new();
     }
+
     let mut found = Vec::new();
     for secret in config.clone().secrets() {
         for whole in secret.form.secrets(secret.text) {
@@ -40,10 +42,12 @@ pub fn redact_answer(config: &ChannelConfig, answer: &str) -> String {
     Redactor::new(found, MARKER).text(answer, &[answer.len()])
 }
 
-/// Puts the secrets of the `stored` configuration in place of the markers in `new`.
+/// Replaces the redaction markers in `new` with the secrets from the `stored` configuration.
 ///
 /// # Errors
-/// The field with a marker for which nothing is stored, or whose secret would go to another host.
+///
+/// Returns an error for a redacted field that has no stored value, or whose secret would be sent to
+/// a different host.
 pub fn restore_channel(
     new: ChannelConfig,
     stored: Option<&ChannelConfig>,
@@ -54,6 +58,7 @@ pub fn restore_channel(
     let Some(stored) = stored.filter(|stored| stored.kind() == new.kind()) else {
         return refused(unknown);
     };
+
     let (mut whole, mut known) = (new.clone(), stored.clone());
     let known = known.secrets();
     for secret in whole.secrets() {
@@ -64,6 +69,7 @@ pub fn restore_channel(
     if marked(&whole).is_some() {
         return refused(unknown);
     }
+
     let origin = |config: &ChannelConfig| {
         config.destination().map(|url| parse_url(url).map(|url| url.origin()))
     };
@@ -76,7 +82,7 @@ pub fn restore_channel(
     Ok(whole)
 }
 
-/// The first field with a marker in place of a secret.
+/// Returns the first field that contains a redaction marker.
 fn marked(config: &ChannelConfig) -> Option<Cow<'static, str>> {
     let mut config = config.clone();
     let mut secrets = config.secrets().into_iter();
@@ -134,6 +140,7 @@ mod tests {
             assert!(restore_channel(webhook(&url), Some(&stored)).is_err(), "{url}");
             assert!(restore_channel(webhook(&url), None).is_err(), "{url}");
         }
+
         let moved = webhook(&format!("https://a.test/out?token={MARKER}"));
         assert_eq!(
             restore_channel(moved, Some(&stored)),
@@ -149,6 +156,7 @@ mod tests {
         assert_eq!(shown, slack("https://hooks.slack.com/__redacted__"));
         assert_eq!(restore_channel(shown.clone(), Some(&stored)), Ok(stored.clone()));
         assert!(restore_channel(shown, Some(&webhook("https://hooks.slack.com/x"))).is_err());
+
         let answer = "Cannot POST /services/T0/B0/x";
         assert_eq!(redact_answer(&stored, answer), "Cannot POST /__redacted__");
     }

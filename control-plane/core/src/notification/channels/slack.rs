@@ -1,5 +1,5 @@
-//! `slack`: messages of a bot in one Slack channel. Later messages are replies in the thread of the
-//! first one, which always shows the present state.
+//! The `slack` channel, which posts to a Slack channel as a bot. Updates are posted in the first
+//! message's thread, and the first message is edited to show the current state.
 
 use super::slack_webhook::message;
 use super::webhook::check_url;
@@ -14,13 +14,13 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SlackConfig {
-    /// Begins with `xoxb-`.
+    /// The bot token, which starts with `xoxb-`.
     #[serde(deserialize_with = "trimmed")]
     pub token: String,
-    /// An id, or a name with its `#`.
+    /// A channel ID, or a channel name including the `#`.
     #[serde(deserialize_with = "key")]
     pub channel: String,
-    /// The part of the URL before the method's name.
+    /// The base URL of the Web API, without the method name.
     #[serde(default = "slack", deserialize_with = "trimmed")]
     pub url: String,
 }
@@ -29,7 +29,7 @@ fn slack() -> String {
     "https://slack.com/api".to_owned()
 }
 
-/// Slack's words for permanent refusals, with their meaning.
+/// Slack error codes that indicate a permanent failure, with their descriptions.
 const GONE: [(&str, &str); 7] = [
     ("channel_not_found", "the Slack channel does not exist, or the bot may not see it"),
     ("is_archived", "the Slack channel is archived"),
@@ -39,7 +39,7 @@ const GONE: [(&str, &str); 7] = [
     ("token_revoked", "the bot's token was revoked"),
     ("token_expired", "the bot's token has expired"),
 ];
-/// Slack's words for temporary refusals.
+/// Slack error codes that indicate a temporary failure.
 const LATER: [&str; 6] = [
     "ratelimited",
     "rate_limited",
@@ -89,7 +89,7 @@ impl Channel for SlackConfig {
         if let Some(first) = &outgoing.reference {
             message["channel"] = first["channel"].clone();
             message["thread_ts"] = first["ts"].clone();
-            // Without this, only people who follow the thread would see it.
+            // Broadcast the reply, so that it is also visible to users who don't follow the thread.
             message["reply_broadcast"] = json!(true);
         }
         Payload::Http(self.call("chat.postMessage", &message))
@@ -101,17 +101,20 @@ impl Channel for SlackConfig {
 
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
         let said: Value = serde_json::from_str(&answer.body).unwrap_or_default();
-        // A refusal has the status 200 too.
+        // Slack returns HTTP 200 even for errors, so check the `ok` field.
         let (200..=299, Some(false)) = (answer.status, said["ok"].as_bool()) else {
             return answer.refused_by_status();
         };
-        // Any other text than one of Slack's codes may repeat the token.
+
+        // Only accept text that looks like an error code, because anything else might echo the
+        // token.
         let is_code = |word: &&str| word.bytes().all(|b| b.is_ascii_lowercase() || b == b'_');
         let word = said["error"].as_str().filter(is_code).unwrap_or("no reason");
         if LATER.contains(&word) {
             let why = format!("Slack answered {word}");
             return AttemptResult::Failed { why, retry_after: answer.retry_after };
         }
+
         match GONE.iter().find(|(gone, _)| *gone == word) {
             Some((_, why)) => AttemptResult::Gone { why: format!("{why} (Slack answered {word})") },
             None if word == "not_in_channel" => AttemptResult::Rejected {

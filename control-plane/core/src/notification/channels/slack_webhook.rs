@@ -1,7 +1,7 @@
-//! `slack_webhook`: messages in one Slack channel, through an incoming webhook.
+//! The `slack_webhook` channel, which posts to a Slack channel through an incoming webhook.
 //!
-//! Everything but the links is in `plain_text` objects, which have no formatting, and every text is
-//! escaped. So a monitor's name or a target's answer cannot mention people or add links.
+//! All text is escaped, and everything except links is sent as unformatted `plain_text`. This
+//! prevents a monitor name or a target's response from injecting mentions or links.
 
 use super::webhook::check_url;
 use super::words::{fitted, links, lists, page, sender, summary};
@@ -15,7 +15,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Anyone with the webhook's URL can post, so everything after the host is secret.
+/// Slack webhook settings. Anyone with the URL can post, so everything after the host is secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SlackWebhookConfig {
@@ -23,7 +23,7 @@ pub struct SlackWebhookConfig {
     pub url: String,
 }
 
-/// Slack's words for a refusal: whether it is final, and what it means.
+/// Known Slack errors, as `(code, is_permanent, description)`.
 const REFUSALS: [(&str, bool, &str); 8] = [
     ("no_service", true, "the webhook was deleted in Slack"),
     ("no_team", true, "the Slack workspace does not exist"),
@@ -68,19 +68,20 @@ impl Channel for SlackWebhookConfig {
 
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
         let word = answer.body.trim();
-        let known = REFUSALS.iter().find(|(known, ..)| *known == word);
-        let why = match known {
+        let known_error = REFUSALS.iter().find(|(known_code, ..)| *known_code == word);
+        let why = match known_error {
             Some((word, _, meaning)) => format!("{meaning} (Slack answered {word})"),
             None => answer.why.clone(),
         };
-        match (answer.status, known) {
+        match (answer.status, known_error) {
             (400..=499, Some((_, true, _))) => AttemptResult::Gone { why },
             _ => HttpAnswer { why, ..answer }.refused_by_status(),
         }
     }
 }
 
-/// Slack's own webhooks have one form. Compatible servers have other paths.
+/// Returns `true` if `url` could be an incoming webhook. Slack's own URLs have a fixed format, but
+/// compatible servers may use any path.
 fn may_be_webhook(url: &str) -> bool {
     let Ok(url) = parse_url(url) else { return false };
     let (host, path) = (url.host_str().unwrap_or_default(), url.path().trim_matches('/'));
@@ -101,7 +102,8 @@ pub(super) fn message(outgoing: &Outgoing) -> Value {
     let mut blocks = vec![json!({
         "type": "header", "text": plain_text(&words.headline, SLACK_HEADER_CHARS)
     })];
-    // Links come before the long texts, which a phone may fold.
+
+    // Put the links first, because mobile clients may collapse long text.
     let link = |(label, url): (&str, String)| {
         format!("<{}|{label}>", escaped(&url.replace('|', "%7C"), SLACK_SECTION_CHARS))
     };
@@ -110,6 +112,7 @@ pub(super) fn message(outgoing: &Outgoing) -> Value {
         let text = json!({ "type": "mrkdwn", "text": links.join("  "), "verbatim": true });
         blocks.push(json!({ "type": "section", "text": text }));
     }
+
     for text in [&summary, &lists] {
         if !text.is_empty() {
             let text = plain_text(text, SLACK_SECTION_CHARS);
@@ -118,7 +121,8 @@ pub(super) fn message(outgoing: &Outgoing) -> Value {
     }
     let sender = plain_text(&sender(outgoing), SLACK_SECTION_CHARS);
     blocks.push(json!({ "type": "context", "elements": [sender] }));
-    // Phones show this text in their notification. Servers without blocks show only this.
+
+    // This fallback text appears in push notifications, and on servers that don't support blocks.
     let text = [words.headline.as_str(), &page, &summary, &lists].join("\n");
     json!({
         "text": escaped(text.trim_end(), SLACK_TEXT_CHARS),
@@ -132,7 +136,7 @@ fn plain_text(text: &str, limit: usize) -> Value {
     json!({ "type": "plain_text", "text": escaped(text, limit), "emoji": false })
 }
 
-/// Replaces Slack's three control characters with entities.
+/// Escapes `&`, `<` and `>` as HTML entities, and truncates the result to `limit`.
 fn escaped(text: &str, limit: usize) -> String {
     fitted(text, limit, |c| match c {
         '&' => Some("&amp;"),
@@ -197,6 +201,7 @@ mod tests {
         ] {
             assert_eq!(escaped(text, limit), expected, "{text}");
         }
+
         let mut long = message(&"<".repeat(200), "");
         long.regions = vec!["&".repeat(300); 64];
         let sent = sent(long);
@@ -255,6 +260,7 @@ mod tests {
         let failed = |why: &str| AttemptResult::Failed { why: why.into(), retry_after: None };
         let deleted = "the webhook was deleted in Slack (Slack answered no_service)";
         let unreadable = "Slack cannot read the message (Slack answered invalid_payload)";
+
         for (status, body, expected) in [
             (200, "ok", AttemptResult::Accepted),
             (200, "{\"success\":true}", AttemptResult::Accepted),

@@ -1,4 +1,5 @@
-//! `teams`: cards in a Microsoft Teams channel or chat, through a workflow with a webhook.
+//! The `teams` channel, which posts cards to a Microsoft Teams channel or chat through a workflow's
+//! webhook.
 
 use super::webhook::check_url;
 use super::words::{Urgency, links, lists, look, sender, summary};
@@ -12,7 +13,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Anyone with the workflow's URL can post, so everything after the host is secret.
+/// Teams workflow settings. Anyone with the URL can post, so everything after the host is secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TeamsConfig {
@@ -71,6 +72,7 @@ fn message(outgoing: &Outgoing) -> Value {
     headline["inlines"][0]["weight"] = json!("bolder");
     headline["inlines"][0]["size"] = json!("large");
     headline["inlines"][0]["color"] = json!(colour);
+
     let mut body = vec![headline];
     let text = [summary(words), lists(words)].join("\n");
     let mut bytes = 0;
@@ -83,10 +85,12 @@ fn message(outgoing: &Outgoing) -> Value {
         }
         body.push(line);
     }
+
     let mut last = line(&sender(outgoing));
     last["inlines"][0]["isSubtle"] = json!(true);
     last["inlines"][0]["size"] = json!("small");
     body.push(last);
+
     let mut card = json!({
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",
@@ -99,13 +103,15 @@ fn message(outgoing: &Outgoing) -> Value {
     if !buttons.is_empty() {
         card["actions"] = json!(buttons);
     }
+
     json!({
         "type": "message",
         "attachments": [{ "contentType": "application/vnd.microsoft.card.adaptive", "content": card }],
     })
 }
 
-/// A line without markup. In a `TextBlock`, Teams would read some.
+/// Builds a line of plain text. Uses a `RichTextBlock` because Teams would interpret markup in a
+/// `TextBlock`.
 fn line(text: &str) -> Value {
     let run = json!({ "type": "TextRun", "text": text });
     json!({ "type": "RichTextBlock", "inlines": [run], "spacing": "small" })

@@ -1,4 +1,4 @@
-//! `telegram`: messages of a bot in one chat.
+//! The `telegram` channel, which posts to a Telegram chat as a bot.
 
 use super::webhook::check_url;
 use super::words::{fitted, links, lists, sender, summary};
@@ -15,16 +15,16 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TelegramConfig {
-    /// From `@BotFather`.
+    /// The bot token issued by `@BotFather`.
     #[serde(deserialize_with = "trimmed")]
     pub token: String,
-    /// A number, or the name of a public channel with its `@`.
+    /// A numeric chat ID, or a public channel's name including the `@`.
     #[serde(deserialize_with = "key")]
     pub chat_id: String,
-    /// The number of a topic, in a group that has topics.
+    /// The numeric ID of the topic to post in, for groups that use topics.
     #[serde(default, deserialize_with = "topic", skip_serializing_if = "Option::is_none")]
     pub topic_id: Option<String>,
-    /// The server of the Bot API.
+    /// The base URL of the Bot API.
     #[serde(default = "telegram", deserialize_with = "trimmed")]
     pub url: String,
 }
@@ -77,7 +77,7 @@ impl Channel for TelegramConfig {
     fn payload(&self, outgoing: &Outgoing) -> Payload {
         let url = format!("{}/bot{}/sendMessage", self.url.trim_end_matches('/'), self.token);
         let words = &outgoing.message;
-        // Links come before the long texts, which may be cut.
+        // Put the links first, because the long text may be truncated.
         let links = links(outgoing).into_iter().map(|(label, url)| format!("{label}: {url}"));
         let parts = [
             words.headline.clone(),
@@ -87,7 +87,8 @@ impl Channel for TelegramConfig {
             sender(outgoing),
         ];
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-        // Without a `parse_mode` there is no markup. Only names after `@` would notify somebody.
+
+        // Without a `parse_mode` Telegram ignores markup, so only `@` mentions need escaping.
         let text =
             fitted(&parts.join("\n\n"), TELEGRAM_CHARS, |c| (c == '@').then_some("@\u{200b}"));
         let mut body = json!({
@@ -95,6 +96,7 @@ impl Channel for TelegramConfig {
             "text": text,
             "link_preview_options": { "is_disabled": true },
         });
+
         if let Some(id) = self.topic_id.as_ref().and_then(|id| id.parse::<u32>().ok()) {
             body["message_thread_id"] = json!(id);
         }
@@ -122,6 +124,7 @@ impl Channel for TelegramConfig {
         if let Some(id) = more["migrate_to_chat_id"].as_i64() {
             return gone(&format!("the group has a new id: change chat_id to {id}"));
         }
+
         match answer.status {
             401 | 404 => gone("Telegram does not know this bot's token"),
             403 => gone("the bot may not write into this chat"),

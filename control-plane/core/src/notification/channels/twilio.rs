@@ -1,4 +1,5 @@
-//! `twilio`: an SMS to each number, or a phone call that reads the notification aloud.
+//! The `twilio` channel, which sends each recipient an SMS or reads the notification aloud in a
+//! phone call.
 
 use super::webhook::check_url;
 use super::words::{Urgency, fitted, page, urgency};
@@ -10,9 +11,10 @@ use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// Twilio drops an SMS that it could not send within this time, s. Otherwise it may come hours late.
+/// Twilio drops an SMS that it can't send within this many seconds, rather than delivering it hours
+/// late.
 const VALID_SECONDS: &str = "900";
-/// The error of every SMS within the US from a number without a registered campaign.
+/// Twilio's error code for a US SMS sent from a number without a registered campaign.
 const UNREGISTERED: u32 = 30_034;
 const NUMBER_RULE: &str = "must be a phone number with its country, such as +4915112345678";
 
@@ -21,24 +23,25 @@ const NUMBER_RULE: &str = "must be a phone number with its country, such as +491
 pub struct TwilioConfig {
     #[serde(deserialize_with = "trimmed")]
     pub account_sid: String,
-    /// The SID of an API key. Without it, `token` is the account's own.
+    /// The SID of an API key. If omitted, `token` must be the account's auth token.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub api_key: Option<String>,
     #[serde(alias = "auth_token", deserialize_with = "trimmed")]
     pub token: String,
-    /// A number of the account. For SMS also a sender's name or the SID of a messaging service.
+    /// One of the account's phone numbers. For SMS, this can also be a sender name or a messaging
+    /// service SID.
     #[serde(deserialize_with = "sender")]
     pub from: String,
     #[serde(deserialize_with = "numbers")]
     pub to: Vec<String>,
-    /// Calls instead of sending an SMS. The end of an incident is an SMS all the same.
+    /// Whether to call instead of sending an SMS. Resolutions are always sent by SMS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub call: bool,
     #[serde(default = "twilio", deserialize_with = "trimmed")]
     pub url: String,
 }
 
-/// What Twilio says about a message.
+/// The delivery status that Twilio reports for a message.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Receipt {
@@ -84,6 +87,7 @@ impl Channel for TwilioConfig {
             true => Some(FieldProblem::new("config.from", NUMBER_RULE)),
             false => super::check_line("config.from", &self.from),
         });
+
         if !(1..=PHONE_RECIPIENTS).contains(&self.to.len()) {
             problems.push(FieldProblem::new(
                 "config.to",
@@ -122,6 +126,7 @@ impl Channel for TwilioConfig {
             fields.extend([("Body", sms(outgoing)), ("ValidityPeriod", VALID_SECONDS.to_owned())]);
             "Messages"
         };
+
         let (base, account) = (self.url.trim_end_matches('/'), &self.account_sid);
         let request = HttpRequest::form(
             format!("{base}/2010-04-01/Accounts/{account}/{resource}.json"),
@@ -130,7 +135,8 @@ impl Channel for TwilioConfig {
         Payload::Http(request.with_password(self.api_key.as_ref().unwrap_or(account), &self.token))
     }
 
-    /// A refusal of one number does not disable the channel.
+    /// Classifies by status alone, so that an error for one number doesn't disable the whole
+    /// channel.
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
         answer.refused_by_status()
     }
@@ -139,7 +145,8 @@ impl Channel for TwilioConfig {
         true
     }
 
-    /// Only for an SMS. A call rings for longer than an attempt can wait.
+    /// Requests a receipt for SMS only, because a call can ring for longer than a delivery attempt
+    /// may take.
     fn receipt(&self, answer: &str) -> Option<HttpRequest> {
         let sid = serde_json::from_str::<Receipt>(answer).ok()?.sid;
         let is_sms = sid.starts_with("SM") && sid.bytes().all(|b| b.is_ascii_alphanumeric());
@@ -152,10 +159,11 @@ impl Channel for TwilioConfig {
     fn judge_receipt(&self, answer: &HttpAnswer) -> Option<AttemptResult> {
         let receipt =
             serde_json::from_str::<Receipt>(&answer.body).ok().filter(|_| answer.status == 200);
-        // A key that may only send cannot read the state.
+        // Assume success if the status is unavailable, because send-only API keys can't read it.
         let Some(Receipt { status, error_code, .. }) = receipt else {
             return Some(AttemptResult::Accepted);
         };
+
         let hint = match error_code {
             Some(UNREGISTERED) => {
                 format!(" (error {UNREGISTERED}: register the number for A2P 10DLC)")
@@ -173,7 +181,8 @@ impl Channel for TwilioConfig {
     }
 }
 
-/// The subject and one link. A character outside ASCII would more than double the price.
+/// Builds the SMS text from the headline and one link. Avoids the non-ASCII ellipsis, which would
+/// more than double the cost.
 fn sms(outgoing: &Outgoing) -> String {
     let words = &outgoing.message;
     let text = fitted(&words.headline, SMS_TEXT_CHARS, |_| None).replace('…', "...");
@@ -181,7 +190,7 @@ fn sms(outgoing: &Outgoing) -> String {
     [Some(text), link].into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
-/// The instructions for a call, which say the notification twice.
+/// Builds the TwiML for a call that reads the notification twice.
 fn speech(outgoing: &Outgoing) -> String {
     let text = fitted(&outgoing.message.lead, 2 * SMS_TEXT_CHARS, |c| match c {
         '&' => Some("&amp;"),
@@ -199,7 +208,8 @@ fn is_number(text: &str) -> bool {
     (5..=15).contains(&digits.len()) && digits.bytes().all(|b| b.is_ascii_digit())
 }
 
-/// Removes the spaces and signs with which people write a number. Other texts stay as they are.
+/// Strips spaces and punctuation from a phone number. Text that isn't a phone number is returned
+/// unchanged.
 fn dialled(text: String) -> String {
     let bare = text.replace("(0)", "").replace([' ', '-', '(', ')', '.', '/'], "");
     let bare = bare.strip_prefix("00").map_or_else(|| bare.clone(), |rest| format!("+{rest}"));

@@ -1,8 +1,10 @@
-//! `webhook`: a signed POST as Standard Webhooks specifies it.
+//! The `webhook` channel, which sends a signed POST request following the Standard Webhooks
+//! specification.
 //!
-//! The body is `{type, timestamp, data}`, under 20 KB. It has everything that a message for people
-//! says, so that a receiver needs no further request. Fields are added, never renamed or removed.
-//! If it would be too large, the messages of regions are left out, and `data.truncated` is true.
+//! The body is `{type, timestamp, data}` and stays under 20 KB. It contains everything in the
+//! human-readable message, so receivers need no further requests. Fields may be added, but are
+//! never renamed or removed. If the body would be too large, the per-region messages are omitted
+//! and `data.truncated` is `true`.
 
 use super::webhook_body::WebhookBody;
 use super::{Channel, FieldForm, KindInfo, SecretText};
@@ -21,8 +23,8 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WebhookConfig {
-    /// https. Plain http works only for addresses that `[egress] allow` lists, which is checked on
-    /// sending.
+    /// The receiver's HTTPS URL. Plain HTTP is only permitted for addresses listed in
+    /// `[egress] allow`, which is checked when sending.
     #[serde(deserialize_with = "trimmed")]
     pub url: String,
 }
@@ -61,7 +63,7 @@ impl Channel for WebhookConfig {
     }
 }
 
-/// Checks a URL that notifications are posted to.
+/// Validates a URL to which notifications will be posted.
 pub(crate) fn check_url(url: &str) -> Vec<FieldProblem> {
     if url.len() > TARGET_BYTES {
         return vec![FieldProblem::new(
@@ -69,8 +71,9 @@ pub(crate) fn check_url(url: &str) -> Vec<FieldProblem> {
             format!("must be at most {TARGET_BYTES} bytes"),
         )];
     }
-    // Private addresses are checked on sending, because the operator may allow them. Metadata
-    // services are never allowed, so they are refused here.
+
+    // Private addresses are checked when sending, because the operator may allow them. Cloud
+    // metadata services are never allowed, so reject them now.
     let rule = match egress::parse_url(url).map(|url| EgressPolicy::default().judge_url_host(&url))
     {
         Err(rule) => rule.to_string(),
@@ -96,7 +99,7 @@ fn body(outgoing: &Outgoing) -> String {
     }
 }
 
-/// The `data` of a notification.
+/// Returns the `data` field of a notification's webhook body.
 pub(in crate::notification) fn webhook_data(outgoing: &Outgoing) -> Value {
     match &outgoing.content {
         Content::Test { at } => test(outgoing, *at)["data"].take(),

@@ -1,4 +1,5 @@
-//! The body of a webhook. It borrows its texts, because a large outage needs thousands of them.
+//! The JSON body of a webhook. It borrows its strings, because a large outage produces thousands of
+//! webhooks.
 
 use crate::ids::IncidentId;
 use crate::notification::{
@@ -10,7 +11,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The body of a notification, as its receiver gets it.
+/// The request body that a webhook receiver gets.
 #[derive(Serialize)]
 pub(super) struct WebhookBody<'a> {
     r#type: String,
@@ -63,7 +64,7 @@ struct End<'a> {
     reason: &'a Option<String>,
 }
 
-/// Only if the notification is late.
+/// Additional fields that are only included in late notifications.
 #[derive(Serialize)]
 struct Late {
     late_by_seconds: i64,
@@ -97,6 +98,7 @@ impl<'a> WebhookBody<'a> {
             reason: &one.reason,
             message: one.message.as_deref().filter(|_| with_words),
         };
+
         let data = Data {
             incident_id: notice.incident_id,
             event_number: notice.event_number,
@@ -130,11 +132,12 @@ impl<'a> WebhookBody<'a> {
             channel: &outgoing.channel_name,
             replayed: circumstances.replayed,
             truncated: !with_words,
-            late: circumstances.late_by().map(|late| Late {
-                late_by_seconds: late.as_secs(),
-                incident_now: circumstances.standing.as_ref().map(standing),
+            late: circumstances.late_by().map(|delay| Late {
+                late_by_seconds: delay.as_secs(),
+                incident_now: circumstances.standing.as_ref().map(status_json),
             }),
         };
+
         Self {
             r#type: format!("incident.{}", notice.kind),
             timestamp: rfc3339(circumstances.made_at),
@@ -143,10 +146,10 @@ impl<'a> WebhookBody<'a> {
     }
 }
 
-fn standing(standing: &Standing) -> Value {
+fn status_json(status: &Standing) -> Value {
     json!({
-        "state": standing.state,
-        "verdict": standing.verdict,
-        "resolved_at": standing.resolved_at_ms.map(rfc3339),
+        "state": status.state,
+        "verdict": status.verdict,
+        "resolved_at": status.resolved_at_ms.map(rfc3339),
     })
 }

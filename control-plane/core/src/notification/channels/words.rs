@@ -1,4 +1,4 @@
-//! Texts for all channels that people read.
+//! Text formatting shared by all human-facing channels.
 
 use super::super::{Content, Message, NoticeKind, Outgoing};
 use crate::time::Timestamp;
@@ -10,12 +10,12 @@ pub enum Urgency {
     Critical,
     Warning,
     Info,
-    /// The incident is over.
+    /// The incident has been resolved.
     Good,
 }
 
 impl Urgency {
-    /// As `0xRRGGBB`.
+    /// Returns the display colour as `0xRRGGBB`.
     pub(super) fn colour(self) -> u32 {
         match self {
             Self::Critical => 0x00d0_021b,
@@ -26,7 +26,7 @@ impl Urgency {
     }
 }
 
-/// A summary is as urgent as the most severe incident that is open.
+/// Returns the urgency of a message. A digest takes the urgency of its most severe open incident.
 pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
     let Content::Notice(notice, _) = &outgoing.content else { return Urgency::Info };
     let own = (notice.kind != NoticeKind::Resolved).then_some(&notice.severity);
@@ -39,7 +39,8 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
     }
 }
 
-/// When the alert ended, for receivers that hold alerts. A late message must not open one that is over.
+/// Returns when the incident was resolved, even if that was after this message was created. This
+/// stops a late message from opening an alert for a resolved incident.
 pub(super) fn ended_at(outgoing: &Outgoing) -> Option<Timestamp> {
     let Content::Notice(notice, circumstances) = &outgoing.content else { return None };
     match notice.kind {
@@ -48,7 +49,8 @@ pub(super) fn ended_at(outgoing: &Outgoing) -> Option<Timestamp> {
     }
 }
 
-/// The urgency that colours and signs show. An end without a recovery is not green.
+/// Returns the urgency to use for colours and icons. An incident that closed without recovering
+/// isn't shown in green.
 pub fn look(outgoing: &Outgoing) -> Urgency {
     let is_unrecovered = matches!(&outgoing.content,
         Content::Notice(notice, _) if notice.ending().is_some_and(|end| !end.is_recovery()));
@@ -58,7 +60,7 @@ pub fn look(outgoing: &Outgoing) -> Urgency {
     }
 }
 
-/// What happened, since when, where and why, a line each.
+/// Formats the message's lead, notes and facts, one per line.
 pub(in crate::notification) fn summary(words: &Message) -> String {
     let mut lines = vec![words.lead.clone()];
     lines.extend(words.notes.iter().cloned());
@@ -66,7 +68,7 @@ pub(in crate::notification) fn summary(words: &Message) -> String {
     lines.join("\n")
 }
 
-/// What is affected, and what each region sees.
+/// Formats the affected members and the region states as bulleted lists.
 pub(in crate::notification) fn lists(words: &Message) -> String {
     let mut lines = Vec::new();
     for (title, items) in [("Affected:", &words.members), ("Regions:", &words.regions)] {
@@ -78,18 +80,18 @@ pub(in crate::notification) fn lists(words: &Message) -> String {
     lines.join("\n")
 }
 
-/// Everything but the title, for a channel without markup.
+/// Formats everything except the headline as plain text.
 pub(in crate::notification) fn plain(words: &Message) -> String {
     let parts = [summary(words), lists(words)];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
 }
 
-/// The page of the incident. `None` if the control plane has no public address.
+/// Returns the URL of the incident's page, or `None` if the control plane has no public URL.
 pub(super) fn page(words: &Message) -> Option<String> {
     parse_url(&words.link).ok().map(|url| url.as_str().to_owned())
 }
 
-/// The label of a link to [`page`].
+/// Returns the label for the link to [`page_url`].
 pub(super) fn page_label(outgoing: &Outgoing) -> &'static str {
     match outgoing.content {
         _ if outgoing.subscription.is_some() => "Open the page",
@@ -99,7 +101,7 @@ pub(super) fn page_label(outgoing: &Outgoing) -> &'static str {
     }
 }
 
-/// The links of the message, with their labels.
+/// Returns the message's links as `(label, URL)` pairs.
 pub fn links(outgoing: &Outgoing) -> Vec<(&'static str, String)> {
     let words = &outgoing.message;
     let mut links: Vec<(&'static str, String)> =
@@ -110,7 +112,7 @@ pub fn links(outgoing: &Outgoing) -> Vec<(&'static str, String)> {
     links
 }
 
-/// Explains HyperVerge to readers who do not know it.
+/// Returns a footer that introduces HyperVerge to recipients who may not know it.
 pub(super) fn sender(outgoing: &Outgoing) -> String {
     format!(
         "Sent by HyperVerge, which checks services from several places, through its channel {}.",
@@ -118,8 +120,11 @@ pub(super) fn sender(outgoing: &Outgoing) -> String {
     )
 }
 
-/// Escapes `text` and cuts it to `limit` with a `…`, never within an escape. Providers rarely say
-/// what they count, so this counts UTF-16 units, which is the strictest.
+/// Escapes `text` and truncates it to `limit` with a trailing `…`, never splitting an escape
+/// sequence.
+///
+/// Providers rarely document how they count characters, so this uses UTF-16 code units, which is
+/// the strictest interpretation.
 pub(super) fn fitted(
     text: &str,
     limit: usize,

@@ -1,4 +1,4 @@
-//! Tests of the words of notifications.
+//! Tests for message composition.
 
 use super::*;
 use crate::ids::{GroupId, IncidentId};
@@ -101,13 +101,16 @@ fn group_makes_one_message() {
         let notice = Notice { group: Some(group.clone()), ..notice(kind) };
         compose(&notice, None, &in_time(&notice))
     };
+
     let opened = composed(NoticeKind::Opened);
     assert_eq!(opened.headline, "[DOWN] 42 monitors on the host edge.example.com");
     assert_eq!(opened.lead, group.summary);
     assert_eq!(opened.members, ["checkout-api", "search", "and 40 more"]);
+
     let widened = composed(NoticeKind::Widened);
     assert_eq!(widened.headline, opened.headline, "mail programs keep them together");
     assert_eq!(widened.lead, "checkout-api is down in 2 of 3 regions");
+
     let resolved = composed(NoticeKind::Resolved);
     assert_eq!(resolved.headline, "[RESOLVED] 42 monitors on the host edge.example.com");
 }
@@ -138,6 +141,7 @@ fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
             Notice { group: Some(group.clone()), resolved_at_ms: resolved_at_ms.map(ts), ..own };
         compose(&notice, None, &in_time(&notice))
     };
+
     let resolved = composed(NoticeKind::Resolved, true);
     let lead = "2 monitors on the host edge.example.com: all of it is over after 16m";
     assert_eq!(resolved.lead, lead);
@@ -148,6 +152,7 @@ fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
     let span = ["Since", "Until", "Lasted"].map(|label| fact(&resolved, label));
     let wanted = ["2026-01-02 03:03:05 UTC", "2026-01-02 03:19:05 UTC", "16m"];
     assert_eq!(span, wanted.map(|text| Some(text.to_owned())));
+
     let widened = composed(NoticeKind::Widened, true);
     let lead = "search is down too. 2 monitors on the host edge.example.com are down";
     assert_eq!(widened.lead, lead);
@@ -166,13 +171,16 @@ fn the_headline_says_what_and_where() {
     let headline = |notice: &Notice| compose(notice, Some(&opening), &in_time(notice)).headline;
     let topic = "checkout-api: connection refused, 2 of 3 regions";
     assert_eq!(headline(&opening), format!("[DOWN] {topic}"));
+
     let mut widened = notice(NoticeKind::Widened);
     widened.regions[1].state = "down".into();
     assert_eq!(headline(&widened), "[DOWN] checkout-api: connection refused, 3 of 3 regions");
     assert_eq!(headline(&notice(NoticeKind::Resolved)), format!("[RESOLVED] {topic}"));
+
     let end = Some(EndFacts::from(End::Unrecovered(Ending::Disabled)).into());
     let paused = Notice { end, ..notice(NoticeKind::Resolved) };
     assert_eq!(headline(&paused), format!("[RESOLVED] no longer watched: {topic}"));
+
     let mut seen = notice(NoticeKind::Opened);
     seen.cause = Some("status".into());
     seen.regions[0].reason = Some("status".into());
@@ -233,6 +241,7 @@ fn a_late_message_says_so_and_how_the_incident_stands_now() {
             "The incident has been over since 2026-01-02 03:16:10 UTC.",
         ]
     );
+
     let replayed = Circumstances { replayed: true, ..in_time(&opened) };
     assert_eq!(replayed.late_by(), Some(ms(0)), "a replay always says so");
 }

@@ -1,14 +1,14 @@
-//! Decides which message one alert needs. The first line that applies counts.
+//! Decides which message an alert needs. The first matching row applies:
 //!
-//! | difference | message |
+//! | Change | Message |
 //! |---|---|
-//! | all members are over | `resolved`. If others of the group fail on, they get some time to recover first |
-//! | the channel has no message yet, or a warning became an outage | `opened` |
-//! | a higher severity or stage | `widened` |
-//! | new members | `widened`, at most once a minute |
-//! | a step of an escalation | `reminder` |
-//! | it fails everywhere, or is down again | `widened`. People get none within a minute of another message |
-//! | the channel's time for a reminder | `reminder` |
+//! | All members are resolved | `resolved`, after giving any other failing incidents in the group time to recover |
+//! | Nothing was sent yet, or a warning became an outage | `opened` |
+//! | The severity or stage increased | `widened` |
+//! | Members were added | `widened`, at most once a minute |
+//! | An escalation step is due | `reminder` |
+//! | The failure became global or recurred | `widened`, skipped on human-facing channels within a minute of another message |
+//! | The channel's reminder is due | `reminder` |
 
 use super::wanted::Audibility;
 use super::{AlertKey, AlertMessage, Comparison, HeldMember, Level};
@@ -17,17 +17,17 @@ use crate::notification::{NoticeFollowUp, NoticeKind};
 use crate::paging::{GROUP_UPDATE_MS, StoredGroup};
 use crate::time::{TimeDelta, Timestamp};
 
-/// How long the last members of a group get to recover, besides an interval, ms.
+/// Time allowed for a group's remaining members to recover, in addition to one check interval.
 const LAST_MEMBER_MS: TimeDelta = TimeDelta::from_secs(10);
-/// The longest interval that counts for that, ms.
+/// Cap on the check interval used when waiting for a group's remaining members to recover.
 const LAST_MEMBER_INTERVAL_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// An alert with the present state of its members.
+/// An alert on one channel, with the current state of its member incidents.
 pub(super) struct Alert<'a> {
     pub(super) key: AlertKey,
     pub(super) lead: &'a Incident,
     pub(super) group: Option<&'a StoredGroup>,
-    /// The lead first, then in the order in which they were named and began to fail.
+    /// The lead comes first, then the other members in order of first notification and start time.
     pub(super) members: Vec<Member<'a>>,
 }
 
@@ -35,7 +35,7 @@ pub(super) struct Member<'a> {
     pub(super) incident: &'a Incident,
     pub(super) held: HeldMember,
     pub(super) is_audible: bool,
-    /// Its level, if that exceeds what the channel knows of it.
+    /// The member's current level, if it is worse than the level last sent to the channel.
     pub(super) worse: Option<Level>,
 }
 
@@ -50,7 +50,7 @@ impl Member<'_> {
 }
 
 impl<'a> Comparison<'a> {
-    /// Adds the message that an alert needs, and the rows that it has afterwards.
+    /// Queues the message that an alert needs, if any, and records the alert's updated rows.
     pub(super) fn settle(
         &mut self,
         key: AlertKey,
@@ -67,6 +67,7 @@ impl<'a> Comparison<'a> {
             self.reminder(key.channel_id, &incidents, (self.now, true));
             (kind, self.send(&alert, kind, follow_up))
         });
+
         let is_ended = event_number.is_some_and(|(kind, _)| kind == NoticeKind::Resolved);
         for Member { held, worse, .. } in &alert.members {
             let row = HeldMember {
@@ -91,6 +92,7 @@ impl<'a> Comparison<'a> {
         members.sort_by_key(|Member { incident, held, .. }| {
             (incident.id != key.lead, held.event_number.unwrap_or(i64::MAX), incident.started_at)
         });
+
         let led = members.iter().filter_map(|it| snapshot.group_of(it.incident));
         let mut led = led.chain(snapshot.groups.values().filter(|_| members.len() > 1));
         let group = led.find(|group| group.lead_incident_id == key.lead);
@@ -98,17 +100,20 @@ impl<'a> Comparison<'a> {
         Some(Alert { key, lead: snapshot.paging.incidents.get(&key.lead)?, group, members })
     }
 
-    /// If the whole group recovers, one message says so.
+    /// Returns `true` if the alert should resolve now. Waits briefly for the rest of the group, so
+    /// that one message can report a full recovery.
     fn is_due_to_end(&mut self, alert: &Alert<'a>) -> bool {
         let snapshot = self.snapshot;
         if !alert.members.iter().all(|member| snapshot.is_over(member.incident)) {
             return false;
         }
+
         let goes_on = |group: &&StoredGroup| {
             let mut all = self.by_group.get(&group.id).into_iter().flatten();
             all.any(|it| group.has_member(it) && !snapshot.is_over(it))
         };
         let Some(group) = alert.group.filter(goes_on) else { return true };
+
         let last = alert.members.iter().filter_map(|it| it.incident.resolved_at).max();
         let wait = group.interval_ms.min(LAST_MEMBER_INTERVAL_MS) + LAST_MEMBER_MS;
         let Some(last) = last.filter(|at| (TimeDelta::ZERO..wait).contains(&(self.now - *at)))
@@ -129,17 +134,20 @@ impl<'a> Comparison<'a> {
         let Some(known) = named().map(|member| member.held.level).reduce(Level::at_least) else {
             return Some((NoticeKind::Opened, step));
         };
+
         let audible =
             alert.members.iter().filter(|it| it.is_audible && (it.is_new() || it.worse.is_some()));
-        let above = audible.map(|it| Level::of(it.incident)).filter(|it| it.is_above(known));
+        let above =
+            audible.map(|member| Level::of(member.incident)).filter(|level| level.is_above(known));
         if let Some(finding) = above.map(|level| level.finding).max() {
             return Some((
                 if finding > known.finding { NoticeKind::Opened } else { NoticeKind::Widened },
                 step,
             ));
         }
+
         let outbox = self.snapshot.outbox.get(&alert.key);
-        // A time in the future comes from before the clock was set back.
+        // Ignore a time in the future, which means that the clock has moved backwards.
         let recent_at = outbox
             .map(|it| it.at)
             .filter(|at| (TimeDelta::ZERO..GROUP_UPDATE_MS).contains(&(self.now - *at)));
@@ -149,20 +157,23 @@ impl<'a> Comparison<'a> {
                 None => return Some((NoticeKind::Widened, step)),
             }
         }
+
         if step.is_some() {
             return Some((NoticeKind::Reminder, step));
         }
+
         let is_read =
             self.recipients.channels.get(&alert.key.channel_id).is_some_and(|it| it.is_read);
         if has_widened(alert) && !(is_read && recent_at.is_some()) {
             return Some((NoticeKind::Widened, None));
         }
+
         let last = outbox.map_or((Timestamp::UNIX_EPOCH, false), |it| (it.at, it.is_pending));
         self.reminder(alert.key.channel_id, incidents, last)
             .map(|it| (NoticeKind::Reminder, Some(it)))
     }
 
-    /// Returns the number of its event.
+    /// Queues a message for `alert`, and returns its timeline event number.
     fn send(
         &mut self,
         alert: &Alert<'a>,
@@ -178,6 +189,7 @@ impl<'a> Comparison<'a> {
         (notice.event_number, notice.follow_up) =
             (self.event(alert.lead, channel_id, why), follow_up);
         self.described.extend(alert.group.map(|group| group.id));
+
         let begins = |it: &&Member<'_>| {
             it.is_new() || it.worse.is_some_and(|now| now.finding > it.held.level.finding)
         };
@@ -188,7 +200,8 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// Whether the first member fails everywhere, or one is down again while no other is known to be down.
+/// Returns `true` if a member is the first to fail globally, or has relapsed while it is the lead
+/// or no other member is down.
 fn has_widened(alert: &Alert<'_>) -> bool {
     let named = || alert.members.iter().filter(|member| !member.is_new());
     let worse = || named().filter_map(|member| Some((member, member.worse?)));
@@ -196,6 +209,7 @@ fn has_widened(alert: &Alert<'_>) -> bool {
         |it: &Member<'_>| it.worse.is_some_and(|now| now.relapses > it.held.level.relapses);
     let is_down =
         |it: &Member<'_>| it.fails() && it.incident.finding() == Finding::Down && !has_relapsed(it);
+
     let spreads = worse().any(|(member, level)| level.has_spread(member.held.level))
         && !named().any(|member| member.held.level.is_global);
     spreads

@@ -1,7 +1,7 @@
-//! Escalates and repeats incidents that nobody acknowledges.
+//! Escalations and reminders for unacknowledged incidents.
 //!
-//! A step is done when its channel has a message from the step's time or later. The clock of the
-//! steps stands still while a silence or a maintenance window covers the incident.
+//! A step is complete once its channel has a message created at or after the step's due time. The
+//! escalation timer is paused while a silence or maintenance window covers the incident.
 
 use super::held::Held;
 use super::wanted::{Audibility, UNSTEADY_MS};
@@ -15,15 +15,16 @@ use crate::uptime::joined;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// How long steps and reminders wait for a failed check after an absence of the control plane, ms.
+/// After control plane downtime, how long escalations and reminders wait for a new check to confirm
+/// the failure.
 pub const RETURN_MS: TimeDelta = TimeDelta::from_mins(1);
 const RETURN_POLL_MS: TimeDelta = TimeDelta::from_secs(2);
 
-/// The step that each alert has reached and lacks a message for.
+/// The escalation step that is due but not yet sent for each alert.
 type Steps = BTreeMap<AlertKey, NoticeFollowUp>;
 
 impl<'a> Comparison<'a> {
-    /// Adds the incidents to the alerts of the channels whose steps are due.
+    /// Adds incidents to the alerts of every channel whose escalation step is due.
     pub(super) fn add_escalated(&mut self, held: &mut Held) -> Steps {
         let (snapshot, mut steps) = (self.snapshot, Steps::new());
         for route in self.recipients.routes.iter().filter(|route| !route.escalate.is_empty()) {
@@ -54,7 +55,8 @@ impl<'a> Comparison<'a> {
         let ids = first.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
         let paused = ids.filter_map(|id| snapshot.paused.get(&id)).flatten();
         let (from, paused) = (announced_at(first).max(since), joined(paused.cloned().collect()));
-        // If several steps are due after an absence, a channel gets the last one.
+
+        // If several steps became due during downtime, each channel only gets the last of them.
         for (index, step) in route.escalate.iter().enumerate() {
             let due_at = after_pauses(from, step.after_ms(), &paused);
             if due_at > self.now {
@@ -64,6 +66,7 @@ impl<'a> Comparison<'a> {
             if self.awaits_results(matched) {
                 return self.compare_at(first, self.now + RETURN_POLL_MS);
             }
+
             let follow_up = NoticeFollowUp {
                 unacknowledged_ms: self.now - announced_at(first),
                 route: Some(route.name.clone()),
@@ -82,8 +85,8 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// The reminder that an alert needs now. `last`: when its newest message was made, and whether
-    /// one is not delivered yet.
+    /// Returns the reminder that is due for an alert, if any. The tuple gives the time of the
+    /// alert's latest message, and whether any message is still undelivered.
     pub(super) fn reminder(
         &mut self,
         channel_id: ChannelId,
@@ -99,6 +102,7 @@ impl<'a> Comparison<'a> {
                 && self.is_on_duty(it, channel_id)
         };
         let first = members.iter().filter(is_due).min_by_key(|it| announced_at(it))?;
+
         if due_at > self.now || is_pending {
             self.compare_at(first, if due_at > self.now { due_at } else { self.now + UNSTEADY_MS });
             return None;
@@ -107,11 +111,13 @@ impl<'a> Comparison<'a> {
             self.compare_at(first, self.now + RETURN_POLL_MS);
             return None;
         }
+
         let unacknowledged_ms = self.now - announced_at(first);
         Some(NoticeFollowUp { unacknowledged_ms, route: None, step: None })
     }
 
-    /// A failure may have ended while the control plane was away.
+    /// Returns `true` if no check has confirmed the failure since the control plane resumed. The
+    /// failure may have ended during the downtime.
     fn awaits_results(&self, incidents: &[&Incident]) -> bool {
         let failed_at = |it: &&Incident| self.snapshot.paging.monitor(it)?.failed_at;
         incidents.iter().filter_map(failed_at).max() < self.snapshot.returned_at
@@ -122,7 +128,8 @@ impl<'a> Comparison<'a> {
             && self.snapshot.audibility(incident, self.now) == Audibility::Audible
     }
 
-    /// Whether the channel is responsible for the incident now, or at a later step.
+    /// Returns `true` if the channel is responsible for the incident, either now or in a later
+    /// escalation step.
     fn is_on_duty(&self, incident: &Incident, channel_id: ChannelId) -> bool {
         let (recipients, paging) = (self.recipients, &self.snapshot.paging);
         let routes = matching(recipients.present_routes(), &paging.facts(incident));
@@ -137,7 +144,7 @@ fn announced_at(incident: &Incident) -> Timestamp {
     incident.announcement.map_or(incident.opened_at, |announcement| announcement.at)
 }
 
-/// When `ms` have passed since `from`, without the time in `pauses`.
+/// Returns the time at which `delay` will have elapsed since `from`, not counting time in `pauses`.
 fn after_pauses(from: Timestamp, ms: TimeDelta, pauses: &[Range<Timestamp>]) -> Timestamp {
     let (mut at, mut left) = (from, ms);
     for pause in pauses {

@@ -1,7 +1,8 @@
-//! Says what is sent next about an incident if nothing changes and nobody acknowledges it.
+//! Predicts the next notifications for an incident, assuming that nothing changes and nobody
+//! acknowledges it.
 //!
-//! It has no rules of its own. It runs [`compare`] at each time that the comparison asks for, so it
-//! follows the hours of routes and the end of a silence as the messages do.
+//! Rather than duplicating any rules, this runs [`reconcile_alerts`] at each time that the previous
+//! run schedules. It therefore follows route hours and silences exactly as real notifications do.
 
 use super::{AlertChanges, AlertKey, AlertMessage, AlertSnapshot, Outbox, compare};
 use crate::ids::{ChannelId, IncidentId};
@@ -11,34 +12,36 @@ use crate::paging::RecipientResolver;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How far a forecast looks ahead, ms. It exceeds the latest step and the rarest reminder.
+/// How far ahead a forecast looks. This exceeds the longest escalation delay and reminder interval.
 pub const FORECAST_MS: TimeDelta = TimeDelta::from_days(8);
-/// How many comparisons a search for one follow-up takes at most.
+/// Maximum number of reconciliations to simulate when searching for one follow-up.
 const COMPARISONS: usize = 32;
 
-/// What holds for an incident, and for the group that it leads.
+/// The acknowledgement status and upcoming notifications of an incident and any group that it
+/// leads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Forecast {
-    /// How many of these incidents are open, and not acknowledged.
+    /// Number of open incidents that haven't been acknowledged.
     pub unacknowledged: usize,
     pub acknowledged: usize,
-    /// Set if all of them are suppressed. Of several suppressions, the one that ends first.
+    /// The suppression that ends first, if all of the open incidents are suppressed.
     pub suppression: Option<ActiveSuppression>,
     pub escalation: Option<FollowUp>,
     pub reminder: Option<FollowUp>,
 }
 
-/// The messages of one time.
+/// An upcoming escalation step or reminder, and the channels that will receive it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FollowUp {
     pub at: Timestamp,
     pub channels: BTreeSet<ChannelId>,
-    /// The route and the number of its step. A reminder has neither.
+    /// The name of the escalating route. Like `step`, this is `None` for a reminder.
     pub route: Option<String>,
     pub step: Option<usize>,
 }
 
-/// `snapshot` has the suppressions and pauses of the next [`FORECAST_MS`] too.
+/// Predicts an incident's next escalation and reminder. `snapshot` must include the suppressions
+/// and suppressed periods for the next [`FORECAST_HORIZON_MS`].
 pub fn forecast(
     mut snapshot: AlertSnapshot,
     recipients: &RecipientResolver,
@@ -47,18 +50,22 @@ pub fn forecast(
 ) -> Forecast {
     (snapshot.is_frozen, snapshot.returned_at) = (true, None);
     snapshot.outbox.values_mut().for_each(|outbox| outbox.is_pending = false);
+
     let is_concerned = |it: &&Incident| {
         it.resolved_at.is_none() && [it.id, snapshot.lead_of(it)].contains(&incident_id)
     };
     let open: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_concerned).collect();
     let unacknowledged = open.iter().filter(|it| it.state == IncidentState::Open);
     let ids: BTreeSet<IncidentId> = unacknowledged.map(|it| it.id).collect();
-    // Frequent reminders would use up the comparisons before the next step.
+
+    // Disable reminders when searching for an escalation, because frequent reminders could exhaust
+    // the iteration limit first.
     let mut steps = recipients.clone();
     steps.channels.values_mut().for_each(|channel| channel.remind_every_ms = None);
     let has_steps = recipients.routes.iter().any(|route| !route.escalate.is_empty());
     let has_reminders = recipients.channels.values().any(|it| it.remind_every_ms.is_some());
     let search = |recipients, is_step| next(snapshot.clone(), recipients, (&ids, is_step), now);
+
     Forecast {
         unacknowledged: ids.len(),
         acknowledged: open.len() - ids.len(),
@@ -70,7 +77,8 @@ pub fn forecast(
     }
 }
 
-/// The first step, or the first reminder, in an alert that has one of the incidents `ids`.
+/// Finds the next escalation step (if `is_escalation`) or reminder for any alert that contains an
+/// incident in `ids`.
 fn next(
     mut snapshot: AlertSnapshot,
     mut recipients: RecipientResolver,
@@ -82,6 +90,7 @@ fn next(
         recipients.at = at;
         let changes = compare(snapshot.clone(), &recipients, "", at);
         snapshot.take_over(&changes, at);
+
         let rows = snapshot.held.iter().filter(|row| ids.contains(&row.incident_id));
         let alerts: BTreeSet<AlertKey> = rows.map(|row| row.key).collect();
         let messages = changes.messages.iter().filter(|message| alerts.contains(&key(message)));
@@ -91,6 +100,7 @@ fn next(
             let channels = found.iter().map(|(channel_id, _)| *channel_id).collect();
             return Some(FollowUp { at, channels, route: last.route.clone(), step: last.step });
         }
+
         at = changes.due.into_values().min().filter(|due| *due <= now + FORECAST_MS)?;
     }
     None
@@ -101,7 +111,7 @@ fn key(message: &AlertMessage) -> AlertKey {
 }
 
 impl AlertSnapshot {
-    /// The snapshot after `changes` are stored, and their messages delivered.
+    /// Updates the snapshot as if `changes` had been stored and their messages delivered.
     fn take_over(&mut self, changes: &AlertChanges, at: Timestamp) {
         let rows = self.held.iter().chain(&changes.held);
         let rows: BTreeMap<_, _> =

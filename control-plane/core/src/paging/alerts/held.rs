@@ -1,4 +1,4 @@
-//! What the channels hold.
+//! Tracks the alerts that have been sent to each channel, and the incidents that each alert covers.
 
 use crate::correlation::{FAILURE_RATE, Scope};
 use crate::ids::{ChannelId, IncidentId};
@@ -8,41 +8,43 @@ use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An alert of one channel.
+/// Identifies an alert on one channel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AlertKey {
-    /// The incident whose id its messages have.
+    /// ID of the lead incident, which identifies the alert in every message.
     pub lead: IncidentId,
     pub channel_id: ChannelId,
 }
 
-/// An incident in an alert.
+/// An incident's membership of an alert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeldMember {
     pub incident_id: IncidentId,
     pub key: AlertKey,
     pub level: Level,
-    /// The lead's event of the first message that named it. `None`: it waits for that message.
+    /// The lead incident's event number for the first message that mentioned this member, or `None`
+    /// if that message is still to be created.
     pub event_number: Option<i64>,
     pub is_ended: bool,
 }
 
-/// How bad an incident is, as far as that can be news.
+/// The properties of an incident that trigger a new notification when they get worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Level {
     pub finding: Finding,
     pub severity: Severity,
     pub stage: i64,
     pub relapses: u32,
-    /// How many regions are down.
+    /// Number of regions that are down.
     pub regions: usize,
-    /// It is an outage of every region with data.
+    /// Whether the outage affects every region that has data.
     pub is_global: bool,
 }
 
 impl Level {
     pub(super) fn of(incident: &Incident) -> Self {
-        // An offline region is announced again for more channels. That is no news for the first ones.
+        // Use a fixed finding for subjects other than monitors. An offline region is announced
+        // again to reach more channels, which must not notify the original channels twice.
         let finding = incident.monitor_id().map_or(Finding::Local, |_| incident.finding());
         let is_total = finding == Finding::Down && incident.cause.as_deref() != Some(FAILURE_RATE);
         Self {
@@ -55,22 +57,25 @@ impl Level {
         }
     }
 
-    /// Whether it is worse in a way that people must know at once.
+    /// Returns `true` if the incident has worsened enough since `previous` to notify users
+    /// immediately.
     pub(super) fn is_above(self, known: Self) -> bool {
         self.finding > known.finding || self.severity > known.severity || self.stage > known.stage
     }
 
-    /// Whether more regions fail, and now all of them. A region that only lost its data does not fail.
+    /// Returns `true` if the outage became global because more regions are failing. A region that
+    /// merely stopped reporting doesn't count as failing.
     pub(super) fn has_spread(self, known: Self) -> bool {
         self.is_global && !known.is_global && self.regions > known.regions
     }
 
-    /// Whether it is news for a channel that holds `known`.
+    /// Returns `true` if a channel that was last notified at the `previous` level needs an update.
     pub fn exceeds(self, known: Self) -> bool {
         self.is_above(known) || self.has_spread(known) || self.relapses > known.relapses
     }
 
-    /// This level, but no lower than an alert has been.
+    /// Returns this level with its finding, severity and stage raised to at least those of
+    /// `previous`.
     pub(super) fn at_least(self, known: Self) -> Self {
         Self {
             finding: self.finding.max(known.finding),
@@ -81,32 +86,33 @@ impl Level {
     }
 }
 
-/// The messages of an alert so far.
+/// Summary of the messages created for an alert so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outbox {
     pub first_event: i64,
-    /// When the newest was made.
+    /// When the latest message was created.
     pub at: Timestamp,
-    /// The event of the newest, if that is an end.
+    /// Event number of the latest message, if that message resolved the alert.
     pub end_event: Option<i64>,
-    /// One is not delivered yet.
+    /// Whether any message is still awaiting delivery.
     pub is_pending: bool,
 }
 
-/// Asks for a comparison of an incident's alerts.
+/// A request to reconcile an incident's desired and sent alerts at `due_at`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
     pub incident_id: IncidentId,
     pub due_at: Timestamp,
-    /// See [`AlertSnapshot::announced_since`](super::AlertSnapshot).
+    /// Incidents announced at or after this time count as newly announced. See
+    /// [`AlertSnapshot::announced_since`](super::AlertSnapshot).
     pub announced_since: Option<Timestamp>,
 }
 
-/// The members of open alerts, by incident and channel.
+/// Alert memberships, keyed by incident ID and channel ID.
 #[derive(Debug, Default)]
 pub(super) struct Held {
     open: BTreeMap<(IncidentId, ChannelId), HeldMember>,
-    /// Those of alerts that have ended.
+    /// Incident and channel IDs of the memberships whose alert has been resolved.
     ended: BTreeSet<(IncidentId, ChannelId)>,
 }
 

@@ -1,19 +1,22 @@
-//! Compares what each channel should hold with what it holds. A message is the difference.
+//! Reconciles each channel's desired alerts with the alerts already sent to it, producing a message
+//! for each difference.
 //!
-//! | file | has |
+//! | File | Responsibility |
 //! |---|---|
-//! | `held.rs` | what a channel holds: alerts, each with a row for every incident in it |
-//! | `wanted.rs` | the channels that should hold an incident |
-//! | `escalation.rs` | the steps of routes and the reminders that are due |
-//! | `difference.rs` | the message that one alert needs, if any |
-//! | `wording.rs` | that message, from the present facts |
-//! | `forecast.rs` | the next step and the next reminder, from comparisons at later times |
-//! | `old_rows.rs` | what a channel holds from an older version |
+//! | `sent.rs` | The alerts sent to a channel, with a row for each incident in an alert |
+//! | `desired.rs` | The channels that should have an alert for an incident |
+//! | `escalation.rs` | Escalation steps and reminders that are due |
+//! | `difference.rs` | The message, if any, that an alert needs |
+//! | `wording.rs` | The content of that message, based on the current state |
+//! | `forecast.rs` | Predicting the next step and reminder by reconciling at future times |
+//! | `old_rows.rs` | Alerts sent by an older version |
 //!
-//! A channel holds an incident in one alert until that ends. The alert has the id of the incident, or of its
-//! group's lead. Suppressions, acknowledgements and a route's hours only stop new messages.
+//! On each channel, an incident stays in the same alert until that alert resolves. An alert is
+//! identified by the ID of its incident or its group's lead. Suppressions, acknowledgements and
+//! route hours only prevent new messages.
 //!
-//! Comparing again changes nothing until something else changes, or a time of [`AlertChanges::due`] comes.
+//! Reconciling again has no effect until the state changes or a time in [`AlertChanges::due`] is
+//! reached.
 
 mod difference;
 mod escalation;
@@ -38,60 +41,68 @@ pub use escalation::RETURN_MS;
 pub use forecast::{FORECAST_MS, FollowUp, Forecast, forecast};
 pub use held::{AlertKey, HeldMember, Level, Mark, Outbox};
 
-/// Some incidents, with all others that share a group or an alert with them.
+/// The state needed to reconcile a set of incidents, including all other incidents that share a
+/// group or alert with them.
 #[derive(Debug, Clone, Default)]
 pub struct AlertSnapshot {
-    /// The incidents with their monitors and objectives, and the suppressions.
+    /// The incidents, their monitors and SLOs, and the suppressions.
     pub paging: PagingSnapshot,
-    /// The groups of the incidents, and those that they lead.
+    /// The groups that the incidents belong to or lead, keyed by group ID.
     pub groups: BTreeMap<GroupId, StoredGroup>,
     pub held: Vec<HeldMember>,
     pub outbox: BTreeMap<AlertKey, Outbox>,
-    /// Incidents with a change that is not announced yet.
+    /// Incidents with a change that hasn't been announced yet.
     pub waiting: BTreeSet<IncidentId>,
-    /// What was announced at this time or later has not been compared yet.
+    /// Announcements made at or after this time haven't been reconciled yet.
     pub announced_since: Option<Timestamp>,
-    /// When an older version announced these incidents.
+    /// Announcement times for incidents that an older version announced, keyed by incident ID.
     pub announced_before: BTreeMap<IncidentId, Timestamp>,
-    /// When silences and maintenance windows covered each monitor, or an incident that they name.
+    /// The periods covered by silences and maintenance windows, keyed by monitor ID or by the ID of
+    /// a directly silenced incident.
     pub paused: BTreeMap<Uuid, Vec<Range<Timestamp>>>,
-    /// When the control plane returned from an absence, within the last [`RETURN_MS`].
+    /// When the control plane resumed after downtime, if that was within the last
+    /// [`RESUME_GRACE_PERIOD_MS`].
     pub returned_at: Option<Timestamp>,
-    /// See [`PagingChanges::evidence`](super::PagingChanges).
+    /// The evidence for each incident's announcement (see
+    /// [`PagingChanges::evidence`](super::PagingChanges)).
     pub evidence: BTreeMap<IncidentId, Value>,
-    /// No verdict will change, so no comparison is due to look for that. A forecast assumes this.
+    /// Whether to assume that no verdict will change, and so skip polling for changes. Used for
+    /// forecasts.
     pub is_frozen: bool,
 }
 
-/// The changes to write in one transaction.
+/// The result of reconciling alerts, to be stored in one transaction.
 #[derive(Debug, Default)]
 pub struct AlertChanges {
-    /// Rows that are new or have changed.
+    /// New and updated records of the alerts sent to each channel.
     pub held: Vec<HeldMember>,
     pub messages: Vec<AlertMessage>,
-    /// The events whose numbers the messages have. They follow the newest event of each incident.
+    /// The timeline events that the messages refer to. They are numbered on from each incident's
+    /// latest event.
     pub notes: Vec<TimelineNote>,
     pub regrades: Vec<Regrade>,
-    /// The announcements of an older version, in the present form.
+    /// Announcements made by an older version, converted to the current format.
     pub announced: BTreeMap<IncidentId, Announcement>,
-    /// The warnings that are in an alert for the first time.
+    /// Warning incidents that have been included in an alert for the first time.
     pub new_warnings: BTreeSet<IncidentId>,
-    /// Groups with another summary, or with their first alert.
+    /// Groups whose summary changed or that sent their first alert.
     pub groups: Vec<StoredGroup>,
-    /// When time alone may make a difference, by an incident or the lead of its group.
+    /// When to reconcile again even if nothing changes, keyed by the ID of the incident or its
+    /// group's lead.
     pub due: BTreeMap<IncidentId, Timestamp>,
 }
 
-/// A notification for the outbox.
+/// A notification to add to the outbox.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlertMessage {
     pub channel_id: ChannelId,
     pub notice: Notice,
-    /// The incidents of which it is the channel's first message.
+    /// The incidents that this message reports to the channel for the first time.
     pub begins: Vec<IncidentId>,
 }
 
-/// An open incident whose severity is not the stored one, or is above its acknowledgement.
+/// An open incident whose severity differs from the stored value, or exceeds the severity at which
+/// it was acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Regrade {
     pub incident_id: IncidentId,
@@ -99,7 +110,8 @@ pub struct Regrade {
     pub needs_acknowledgement: bool,
 }
 
-/// Compares at `now`. Links in messages begin with `public_url`.
+/// Computes the messages needed to bring every channel up to date at `now`. `public_url` is the
+/// base URL for links.
 pub fn compare(
     mut snapshot: AlertSnapshot,
     recipients: &RecipientResolver,
@@ -109,6 +121,7 @@ pub fn compare(
     let mut changes = AlertChanges::default();
     let mut held = old_rows::complete(&mut snapshot, recipients, &mut changes);
     changes.regrades = wanted::regrade(&mut snapshot, &held, now);
+
     let mut comparison = Comparison::new(&snapshot, recipients, public_url, now, changes);
     comparison.add_wanted(&mut held);
     let mut steps = comparison.add_escalated(&mut held);
@@ -123,11 +136,12 @@ struct Comparison<'a> {
     recipients: &'a RecipientResolver,
     public_url: &'a str,
     now: Timestamp,
-    /// The incidents in each group, also the listed ones.
+    /// The incidents in each group, including those only listed as dependants.
     by_group: BTreeMap<GroupId, Vec<&'a Incident>>,
-    /// For each incident, why messages are made, each with its channels. These are its new events.
+    /// New timeline events by incident ID. Each is the reason for a message and the channels that
+    /// receive it.
     events: BTreeMap<IncidentId, Vec<(String, Vec<ChannelId>)>>,
-    /// The groups that a message describes.
+    /// The groups that have been reported in a message.
     described: BTreeSet<GroupId>,
     changes: AlertChanges,
 }
@@ -150,13 +164,14 @@ impl<'a> Comparison<'a> {
         Self { snapshot, recipients, public_url, now, by_group, events, described, changes }
     }
 
-    /// Asks for another comparison of the incident and its group.
+    /// Schedules another reconciliation of the incident and its group, no later than `at`.
     fn compare_at(&mut self, incident: &Incident, at: Timestamp) {
         let due = self.changes.due.entry(self.snapshot.lead_of(incident)).or_insert(at);
         *due = (*due).min(at);
     }
 
-    /// The number of the event for a message. Channels that get one for the same reason share it.
+    /// Returns the timeline event number for a message. Channels that are notified for the same
+    /// reason share an event.
     fn event(&mut self, lead: &Incident, channel_id: ChannelId, why: String) -> i64 {
         let events = self.events.entry(lead.id).or_default();
         let index = events.iter().position(|(known, _)| *known == why).unwrap_or(events.len());
@@ -173,6 +188,7 @@ impl<'a> Comparison<'a> {
                 self.changes.notes.push(self.note(id, &why, &channels));
             }
         }
+
         for (id, members) in &self.by_group {
             let Some(group) = self.snapshot.groups.get(id) else { continue };
             let summary = self.summary(group, members);
@@ -181,6 +197,7 @@ impl<'a> Comparison<'a> {
                 self.changes.groups.push(StoredGroup { summary, paged, ..group.clone() });
             }
         }
+
         for regrade in self.changes.regrades.iter().filter(|it| it.needs_acknowledgement) {
             let summary =
                 format!("It is {} now, so it needs a new acknowledgement", regrade.severity);
@@ -191,14 +208,16 @@ impl<'a> Comparison<'a> {
                 json!({ "acknowledgement": "outdated" }),
             ));
         }
-        // The last change of a row counts.
+
+        // If a row was updated more than once, keep only the last update.
         let rows =
             self.changes.held.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row));
         self.changes.held = rows.collect::<BTreeMap<_, _>>().into_values().collect();
         self.changes
     }
 
-    /// Only a receiver's answer shows that people were notified, so the timeline does not claim it.
+    /// Builds the timeline event for a message. It says "queued" rather than "notified", because
+    /// only the receiver's response confirms delivery.
     fn note(&self, incident_id: IncidentId, why: &str, channels: &[ChannelId]) -> TimelineNote {
         let mut channels: Vec<_> =
             channels.iter().filter_map(|id| self.recipients.channels.get(id)).collect();
@@ -207,6 +226,7 @@ impl<'a> Comparison<'a> {
             let some = channels.iter().filter(|channel| channel.is_disabled == is_disabled);
             some.map(|channel| channel.name.as_str()).collect::<Vec<_>>()
         };
+
         let (working, disabled) = (names(false), names(true));
         let is = if disabled.len() == 1 { "is" } else { "are" };
         let disabled =
@@ -218,6 +238,7 @@ impl<'a> Comparison<'a> {
             }
             (names, Some(off)) => ("paged", format!("Queued for {names} ({why}); {off}")),
         };
+
         let mut evidence =
             self.snapshot.evidence.get(&incident_id).cloned().unwrap_or_else(|| json!({}));
         evidence["channels"] = json!(working);
@@ -226,17 +247,18 @@ impl<'a> Comparison<'a> {
 }
 
 impl AlertSnapshot {
-    /// The group with which the incident was announced.
+    /// Returns the group with which `incident` was announced, if any.
     fn group_of(&self, incident: &Incident) -> Option<&StoredGroup> {
         self.groups.get(&incident.group_id?).filter(|group| group.has_member(incident))
     }
 
-    /// The lead of its group, or the incident itself.
+    /// Returns the ID of the lead of the incident's group, or the incident's own ID if it has no
+    /// group.
     fn lead_of(&self, incident: &Incident) -> IncidentId {
         self.group_of(incident).map_or(incident.id, |group| group.lead_incident_id)
     }
 
-    /// Whether it has ended, and that is announced.
+    /// Returns `true` if the incident is resolved and its resolution has been announced.
     fn is_over(&self, incident: &Incident) -> bool {
         incident.resolved_at.is_some() && !self.waiting.contains(&incident.id)
     }

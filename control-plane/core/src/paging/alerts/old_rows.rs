@@ -1,6 +1,6 @@
-//! Finds out what channels hold from older versions, which store only deliveries.
+//! Reconstructs sent alerts from data written by older versions, which only store deliveries.
 //!
-//! That also covers an older replica, which may open and end alerts during an upgrade.
+//! This also covers rolling upgrades, during which an older replica may open and resolve alerts.
 
 use super::held::Held;
 use super::{AlertChanges, AlertKey, AlertSnapshot, HeldMember, Level};
@@ -8,7 +8,8 @@ use crate::ids::IncidentId;
 use crate::incident::{Announcement, Finding};
 use crate::paging::RecipientResolver;
 
-/// The members of all open alerts. Adds the rows that it finds or ends to `changes`.
+/// Returns the members of all open alerts, adding any reconstructed or newly ended memberships to
+/// `changes`.
 pub(super) fn complete(
     snapshot: &mut AlertSnapshot,
     recipients: &RecipientResolver,
@@ -24,6 +25,7 @@ pub(super) fn complete(
         changes.held.extend((is_ended != row.is_ended).then_some(HeldMember { is_ended, ..*row }));
         held.insert(HeldMember { is_ended, ..*row });
     }
+
     let is_old = |id: &IncidentId| snapshot.announced_before.contains_key(id);
     for incident in snapshot.paging.incidents.values().filter(|it| is_old(&it.id)) {
         for (channel_id, channel) in &recipients.channels {
@@ -35,7 +37,7 @@ pub(super) fn complete(
             });
             let is_known =
                 held.has(incident.id, *channel_id) || held.has_ended(incident.id, *channel_id);
-            if let Some((key, outbox)) = open.next().filter(|_| !is_known) {
+            if !is_known && let Some((key, outbox)) = open.next() {
                 let mut level = Level::of(incident);
                 if incident.paged {
                     level.finding = Finding::Down;
@@ -43,6 +45,7 @@ pub(super) fn complete(
                 } else {
                     level.finding = level.finding.min(Finding::Unconfirmed);
                 }
+
                 let event_number = Some(outbox.first_event);
                 let row = HeldMember {
                     incident_id: incident.id,
@@ -56,15 +59,18 @@ pub(super) fn complete(
             }
         }
     }
+
     for (id, at) in &snapshot.announced_before {
         if let Some(incident) = snapshot.paging.incidents.get_mut(id) {
             let older = Announcement::new(!incident.paged, incident.finding(), *at);
             incident.announcement = Some(older);
-            // Without a row, only the old flags say that people were notified.
+            // Don't store the announcement of a resolved incident without a membership row, because
+            // the legacy flags are then the only record that users were notified.
             if incident.resolved_at.is_none() || held.of(*id).next().is_some() {
                 changes.announced.insert(*id, older);
             }
         }
     }
+
     held
 }

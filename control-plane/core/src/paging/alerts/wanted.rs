@@ -1,4 +1,4 @@
-//! Finds the channels that should hold an incident and do not hold it yet.
+//! Finds the channels that should have an alert for an incident but don't have one yet.
 
 use super::held::Held;
 use super::{AlertKey, AlertSnapshot, Comparison, HeldMember, Level, Regrade};
@@ -8,19 +8,21 @@ use crate::incident::{Finding, Incident, IncidentState, Track, with_cause};
 use crate::notification::suppression::{ActiveSuppression, incident_suppression};
 use crate::time::{TimeDelta, Timestamp};
 
-/// How soon an incident is compared again that no intent will mark: it flaps or narrows, ms.
+/// Delay before reconciling an incident again while it flaps or narrows in scope, because no intent
+/// will trigger that reconciliation.
 pub(super) const UNSTEADY_MS: TimeDelta = TimeDelta::from_secs(15);
 
-/// Whether an incident can cause a message now.
+/// Whether an incident may currently trigger a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audibility {
     Audible,
-    /// It stays quiet until this time, or until it is marked.
+    /// Muted until the given time or, with `None`, until the next reconciliation request.
     Quiet(Option<Timestamp>),
 }
 
 impl AlertSnapshot {
-    /// Whether it was announced since the last comparison. It is wanted then, even if it is over.
+    /// Returns `true` if the incident was announced since the last reconciliation. Such an incident
+    /// needs an alert even if it is already resolved.
     fn is_new(&self, incident: &Incident) -> bool {
         incident.announcement.zip(self.announced_since).is_some_and(|(it, since)| it.at >= since)
             && !self.announced_before.contains_key(&incident.id)
@@ -43,11 +45,13 @@ impl AlertSnapshot {
         if let Some(found) = self.suppression(incident, now) {
             return Audibility::Quiet(Some(found.until));
         }
+
         let Some(monitor) = self.paging.monitor(incident) else { return Audibility::Audible };
         let again_at = (!self.is_frozen).then_some(now + UNSTEADY_MS);
         if incident.finding() != announcement.finding {
-            return Audibility::Quiet(again_at.filter(|_| incident.paged));
+            return Audibility::Quiet(if incident.paged { again_at } else { None });
         }
+
         let goes_on = self.is_new(incident)
             || incident.track == Track::Certificate
             || monitor.verdict == incident.verdict
@@ -56,8 +60,10 @@ impl AlertSnapshot {
     }
 }
 
-/// Gives open incidents the severity of their present labels. An acknowledgement holds only for the
-/// severity that people knew.
+/// Recalculates the severity of open incidents from their monitors' current labels.
+///
+/// An acknowledgement only covers the severity that users were notified of, so a higher severity
+/// must be acknowledged again.
 pub(super) fn regrade(snapshot: &mut AlertSnapshot, held: &Held, now: Timestamp) -> Vec<Regrade> {
     let open = snapshot.paging.incidents.values().filter(|it| it.resolved_at.is_none());
     let regrades = open.filter_map(|incident| {
@@ -73,6 +79,7 @@ pub(super) fn regrade(snapshot: &mut AlertSnapshot, held: &Held, now: Timestamp)
         (severity != incident.severity || needs_acknowledgement).then_some(regrade)
     });
     let regrades: Vec<Regrade> = regrades.collect();
+
     for regrade in &regrades {
         let Some(incident) = snapshot.paging.incidents.get_mut(&regrade.incident_id) else {
             continue;
@@ -80,10 +87,11 @@ pub(super) fn regrade(snapshot: &mut AlertSnapshot, held: &Held, now: Timestamp)
         incident.severity = regrade.severity;
         if regrade.needs_acknowledgement {
             incident.state = IncidentState::Open;
-            // The steps of an escalation begin again.
+            // Reset the announcement time, so that escalation restarts from its first step.
             incident.announcement.iter_mut().for_each(|announcement| announcement.at = now);
         }
     }
+
     regrades
 }
 
@@ -91,13 +99,17 @@ impl Comparison<'_> {
     pub(super) fn add_wanted(&mut self, held: &mut Held) {
         let (snapshot, routes) = (self.snapshot, &self.recipients.routes);
         let hours_change_at = routes.iter().filter_map(|route| route.next_change(self.now)).min();
+
         for incident in snapshot.paging.incidents.values() {
             let audibility = snapshot.audibility(incident, self.now);
             let due_at = match audibility {
                 Audibility::Audible => hours_change_at,
                 Audibility::Quiet(until) => until,
             };
-            due_at.into_iter().for_each(|at| self.compare_at(incident, at));
+            if let Some(at) = due_at {
+                self.compare_at(incident, at);
+            }
+
             let is_taken =
                 incident.state != IncidentState::Open && held.of(incident.id).next().is_some();
             let channels = if snapshot.is_new(incident) {
@@ -113,7 +125,8 @@ impl Comparison<'_> {
         }
     }
 
-    /// An outage may narrow between its announcement and the comparison of a large group.
+    /// Returns the incident as it was when announced. In a large group, an outage may narrow in
+    /// scope before its alerts are reconciled.
     fn as_announced(&self, incident: &Incident) -> Incident {
         let mut announced = incident.clone();
         if incident.paged && incident.finding() != Finding::Down {
@@ -123,7 +136,10 @@ impl Comparison<'_> {
         announced
     }
 
-    /// Fewer regions fail while an outage recovers. That is no reason to notify another route.
+    /// Returns the channels to notify of `incident`.
+    ///
+    /// A global outage narrows in scope as regions recover. Routes that only match the narrower
+    /// scope are not notified.
     fn responsible(&self, incident: &Incident, held: &Held) -> Vec<ChannelId> {
         let mut found = self.recipients.now(&self.snapshot.paging, incident);
         if incident.scope != Scope::Global && held.of(incident.id).any(|row| row.level.is_global) {
@@ -133,13 +149,13 @@ impl Comparison<'_> {
         found
     }
 
-    /// The channels of the incident if it failed everywhere.
+    /// Returns the channels that the incident would be routed to if its scope were global.
     pub(super) fn if_global(&self, incident: &Incident) -> Vec<ChannelId> {
         let everywhere = Incident { scope: Scope::Global, ..incident.clone() };
         self.recipients.now(&self.snapshot.paging, &everywhere)
     }
 
-    /// Puts the incident into an alert of the channel, unless it is in one.
+    /// Adds the incident to an alert on the channel, unless it already belongs to one.
     pub(super) fn hold(&mut self, held: &mut Held, incident: &Incident, channel_id: ChannelId) {
         if held.has(incident.id, channel_id)
             || incident.details.spared.contains(&channel_id)
@@ -147,6 +163,7 @@ impl Comparison<'_> {
         {
             return;
         }
+
         let is_alone = self.recipients.is_per_incident(channel_id);
         let lead = if is_alone { incident.id } else { self.snapshot.lead_of(incident) };
         let row = HeldMember {
@@ -156,10 +173,11 @@ impl Comparison<'_> {
             event_number: None,
             is_ended: false,
         };
+
         held.insert(row);
         self.changes.held.push(row);
-        self.changes
-            .new_warnings
-            .extend((!incident.paged && !incident.stays_warning).then_some(incident.id));
+        if !incident.paged && !incident.stays_warning {
+            self.changes.new_warnings.extend([incident.id]);
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! Makes a message from the present state of an alert's members.
+//! Builds a notification from the current state of an alert's members.
 
 use super::difference::{Alert, Member};
 use super::{Comparison, HeldMember};
@@ -13,7 +13,8 @@ use crate::recovery::EndFacts;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many new members a notification names, besides the list of all members.
+/// Maximum number of new members that a notification highlights, in addition to the full member
+/// list.
 const NEWS_NAMED: usize = 5;
 
 impl<'a> Comparison<'a> {
@@ -22,6 +23,7 @@ impl<'a> Comparison<'a> {
         let is_first = alert.members.iter().all(Member::is_new);
         let speaker = speaker(alert, is_end);
         let mut notice = self.snapshot.paging.notice(speaker, kind, self.public_url);
+
         let known =
             alert.members.iter().filter(|it| !it.is_new()).map(|it| it.held.level.severity).max();
         notice.is_raised = !is_end && known.is_some_and(|known| speaker.severity > known);
@@ -29,16 +31,20 @@ impl<'a> Comparison<'a> {
         if let Some((address, _)) = notice.incident_url.rsplit_once('#') {
             notice.incident_url = format!("{address}#incident-{}", alert.key.lead);
         }
+
         let Some(group) = alert.group else { return notice };
         let own = || alert.members.iter().map(|member| member.incident);
         let whole = self.by_group.get(&group.id).into_iter().flatten().copied();
         let all: Vec<&Incident> = own().chain(whole).collect();
-        // An end speaks only of what is over, and of other channels' members only if all are.
+
+        // A recovery notification lists only resolved incidents, so include the members routed to
+        // other channels only once the whole group is resolved.
         notice.is_partial = is_end && all.iter().any(|it| it.resolved_at.is_none());
         let all = if notice.is_partial { own().collect() } else { all };
         let started_at_ms =
             all.iter().filter(|it| !is_listed(group, it)).map(|it| it.started_at).min();
         let described = newest(all);
+
         let new = alert.members.iter().filter(|member| member.is_new() && !is_first && !is_end);
         let news = new.map(|member| member.incident.id).collect();
         notice.group = (described.len() > 1).then(|| {
@@ -48,7 +54,8 @@ impl<'a> Comparison<'a> {
         notice
     }
 
-    /// The failing members that are in no alert of the channel.
+    /// Returns the IDs of failing group members that have no alert on this channel, and so are
+    /// shown only for context.
     fn context(&self, alert: &Alert<'a>, members: &[&Incident]) -> BTreeSet<IncidentId> {
         let is_own =
             |row: &&HeldMember| row.key.channel_id == alert.key.channel_id && !row.is_ended;
@@ -60,7 +67,8 @@ impl<'a> Comparison<'a> {
         named.map(|it| it.id).filter(|id| !own.contains(id)).collect()
     }
 
-    /// The sentence about a group with these incidents. A flapping monitor that is up does not fail.
+    /// Returns a one-sentence summary of the group. A flapping monitor that is currently up is not
+    /// counted as failing.
     pub(super) fn summary(&self, group: &StoredGroup, incidents: &[&Incident]) -> String {
         let all = newest(incidents.to_vec());
         let is_up = |it: &Incident| {
@@ -76,8 +84,9 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// The member whose subject, labels and runbook a message has: the worst that fails. Among equals it
-/// is the lead, or a new one.
+/// Returns the incident that provides the message's subject, labels and runbook.
+///
+/// This is the most severe failing member. Ties go to the lead, and then to a new member.
 fn speaker<'a>(alert: &Alert<'a>, is_end: bool) -> &'a Incident {
     let rank = |member: &&Member<'a>| {
         let incident = member.incident;
@@ -88,7 +97,7 @@ fn speaker<'a>(alert: &Alert<'a>, is_end: bool) -> &'a Incident {
     alert.members.iter().min_by_key(rank).map_or(alert.lead, |member| member.incident)
 }
 
-/// A monitor that failed again counts once, with its newest incident.
+/// Keeps only each subject's latest incident, so that a monitor that failed again is counted once.
 fn newest(mut incidents: Vec<&Incident>) -> Vec<&Incident> {
     incidents.sort_by_key(|incident| incident.id);
     let by_subject: BTreeMap<&str, &Incident> =
@@ -100,12 +109,14 @@ fn is_open(incident: &Incident) -> bool {
     incident.resolved_at.is_none()
 }
 
-/// Incidents that depend on a member, and are not announced themselves.
+/// Returns `true` if the incident is in the group only because it depends on a member, and was not
+/// announced itself.
 fn is_listed(group: &StoredGroup, incident: &Incident) -> bool {
     incident.group_id == Some(group.id) && !group.has_member(incident)
 }
 
-/// The title and the summary. Both count what fails now, or everything if all is over.
+/// Returns the group's title and summary. Both count the failing members, or all members once the
+/// whole group is resolved.
 fn words(
     group: &StoredGroup,
     all: &[&Incident],
@@ -128,6 +139,7 @@ fn words(
             }
         };
     }
+
     let members: Vec<&Incident> = all.iter().copied().filter(|it| !is_listed(group, it)).collect();
     let (count, failing) = (members.len(), members.iter().filter(fails).count());
     let is_outage = members.iter().any(|it| it.paged);
@@ -150,15 +162,19 @@ fn describe(
     is_end: bool,
 ) -> NoticeGroup {
     let (title, summary) = words(group, &all, is_open);
-    // A long list is cut, so what is new and what fails comes first.
+
+    // If the list will be truncated, sort new and failing members first so that they remain
+    // visible.
     let is_cut = all.len() > NOTICE_MEMBERS;
     all.sort_by_key(|it| {
         let rank = (!news.contains(&it.id), it.resolved_at.is_some(), context.contains(&it.id));
         (is_cut.then_some(rank), it.started_at, it.id)
     });
+
     let members = || all.iter().filter(|it| !is_listed(group, it));
     let mut new: Vec<_> = all.iter().filter(|it| news.contains(&it.id)).collect();
     new.sort_by_key(|it| it.resolved_at.is_some());
+
     NoticeGroup {
         id: group.id,
         cause: format!("{} {}", group.cause.kind, group.cause.value),

@@ -12,12 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 impl Planner<'_> {
     pub(super) fn form(&mut self, cause: &Cause, members: &[usize], quiet: bool) {
         let all = || members.iter().map(|position| (*position, &self.input.candidates[*position]));
-        // A member that was announced leads. Otherwise the first member that still fails leads.
+        // Choose the lead: prefer a member that was already announced, then the first member that
+        // is still failing.
         let notified = all().find(|(_, one)| one.paged);
         let failing = all().find(|(position, _)| self.opens_unresolved(*position));
         let Some((lead_position, lead)) = notified.or(failing).or_else(|| all().next()) else {
             return;
         };
+
         let over = notified.is_none() && failing.is_none();
         let group = GroupRef::LedBy(lead.incident_id);
         if notified.is_none() {
@@ -28,7 +30,8 @@ impl Planner<'_> {
             let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
             self.send(lead, event, kind, (over, quiet), Some(group));
         }
-        // One that was announced alone keeps its own alerts.
+
+        // Skip members that were announced individually, because they keep their own alerts.
         let others = all().filter(|(position, one)| *position != lead_position && !one.paged);
         let others: Vec<&Candidate> = others.map(|(_, one)| one).collect();
         let suppressed = self.suppressed_by(members);
@@ -43,6 +46,7 @@ impl Planner<'_> {
             suppressed,
             quiet,
         });
+
         for member in others {
             self.join(member, group);
         }
@@ -62,8 +66,10 @@ impl Planner<'_> {
         });
     }
 
-    /// Lists a candidate that waits because of `parent` in the parent's group. A low-priority group
-    /// does not count, because the parent leaves it when it reaches its quorum.
+    /// Lists a candidate that is suppressed by `parent` in the parent's group.
+    ///
+    /// Low-priority groups are skipped, because the parent leaves such a group when its failure
+    /// reaches the quorum.
     pub(super) fn list(&mut self, candidate: &Candidate, parent: Option<&str>) {
         let parent = parent.and_then(|name| self.graph.get(name));
         let group = parent.and_then(|parent| self.group_of(parent));
@@ -77,11 +83,12 @@ impl Planner<'_> {
         }
     }
 
-    /// Announces a candidate without a common cause. What depends on it is listed with it.
+    /// Announces a candidate that has no common cause, listing any suppressed dependants with it.
     pub(super) fn alone(&mut self, position: usize, quiet: bool) {
         let candidate = &self.input.candidates[position];
         let Stage::Opens { event, over, .. } = self.stages[position] else { return };
         let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
+
         let suppressed = if over { Vec::new() } else { self.suppressed_by(&[position]) };
         let group = (!suppressed.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
         if !suppressed.is_empty() {
@@ -95,10 +102,12 @@ impl Planner<'_> {
                 quiet,
             });
         }
+
         self.send(candidate, event, kind, (over, quiet), group);
     }
 
-    /// Incidents without a group that wait because one of `members` is down, also through others.
+    /// Returns the ungrouped incidents that are suppressed, directly or transitively, because one
+    /// of `members` is down.
     fn suppressed_by(&self, members: &[usize]) -> Vec<IncidentId> {
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (position, stage) in self.stages.iter().enumerate() {
@@ -106,7 +115,7 @@ impl Planner<'_> {
             let parent = match stage {
                 _ if candidate.group.is_some() => None,
                 Stage::Suppressed { down, .. } => *down,
-                // It has only just failed, so its own announcement is not due yet.
+                // The candidate has only just failed, so its own announcement isn't due yet.
                 Stage::Rests if candidate.verdict == Verdict::Down && !candidate.paged => {
                     let open = Some(candidate).filter(|it| !it.resolved);
                     open.and_then(|it| self.graph.suppression_of(it, self.now)?.down)
@@ -117,6 +126,7 @@ impl Planner<'_> {
                 children.entry(parent).or_default().push(position);
             }
         }
+
         let (mut next, mut found) = (members.to_vec(), BTreeSet::new());
         while let Some(position) = next.pop() {
             let name = self.input.candidates[position].name.as_str();
@@ -124,6 +134,7 @@ impl Planner<'_> {
             found.extend(&own);
             next.extend(own);
         }
+
         found
             .into_iter()
             .map(|position: usize| self.input.candidates[position].incident_id)

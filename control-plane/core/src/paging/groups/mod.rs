@@ -19,7 +19,7 @@ pub(super) struct Planner<'a> {
     graph: Graph<'a>,
     stages: Vec<Stage<'a>>,
     groups: BTreeMap<GroupId, &'a Group>,
-    /// Groups that the plan gives a member that still fails.
+    /// IDs of the groups to which this plan adds a member that is still failing.
     grown: BTreeSet<GroupId>,
     plan: Plan,
 }
@@ -53,12 +53,14 @@ impl<'a> Planner<'a> {
                 Stage::Opens { quiet: false, .. } => outages.push(position),
             }
         }
+
         let (late, outages): (Vec<usize>, Vec<usize>) =
             outages.into_iter().partition(|position| self.input.candidates[*position].found_late);
         self.open_by_severity(outages, false);
         self.open_late(late);
         let quiet = self.gather(quiet);
         self.open_by_severity(quiet, true);
+
         self.close();
         self.plan
     }
@@ -71,7 +73,7 @@ impl<'a> Planner<'a> {
         });
     }
 
-    /// Settles the intents that need the quorum. Low-priority intents continue to wait.
+    /// Discards the intents that require a quorum. Low-priority intents remain pending.
     fn fold_pages(&mut self, candidate: &Candidate) {
         let pages = candidate.waiting.iter().filter(|waiting| !waiting.quiet);
         self.plan.folds.push(Fold {
@@ -98,7 +100,7 @@ impl<'a> Planner<'a> {
         });
     }
 
-    /// The open group that a candidate is in.
+    /// Returns the open group that the candidate belongs to, if any.
     fn group_of(&self, candidate: &Candidate) -> Option<&'a Group> {
         candidate.group.and_then(|id| self.groups.get(&id).copied())
     }
@@ -123,7 +125,8 @@ impl<'a> Planner<'a> {
         });
     }
 
-    /// Closes groups whose members are over, unless the end of one waits for its record.
+    /// Closes groups whose members are all resolved, unless a member's recovery notification is
+    /// still waiting for its verdict history.
     fn close(&mut self) {
         let candidates = self.input.candidates.iter().zip(&self.stages);
         let waiting = candidates.filter(|(one, stage)| one.resolved && **stage == Stage::Rests);

@@ -1,4 +1,5 @@
-//! Decides which incidents that are due open together, and which join an open group.
+//! Decides whether each incident that is due for announcement forms a new group or joins an open
+//! group.
 
 use super::Planner;
 use crate::paging::cause::{self, CauseKind, clusters, together};
@@ -9,11 +10,13 @@ use crate::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl<'a> Planner<'a> {
-    /// Lets warnings wait that others may follow. Returns the rest.
+    /// Delays warnings that related warnings may soon follow, and returns the indices of the
+    /// remaining warnings.
     pub(super) fn gather(&mut self, mut ready: Vec<usize>) -> Vec<usize> {
         if ready.is_empty() {
             return ready;
         }
+
         let (input, warnings) = (self.input, Warnings::new(self.input));
         ready.retain(|position| {
             let candidate = &input.candidates[*position];
@@ -28,7 +31,8 @@ impl<'a> Planner<'a> {
         ready
     }
 
-    /// An alert keeps the severity with which it opened, so a group has only one.
+    /// Announces each severity separately. A group can't mix severities, because an alert keeps the
+    /// severity that it opened with.
     pub(super) fn open_by_severity(&mut self, ready: Vec<usize>, quiet: bool) {
         let mut by_severity: BTreeMap<Option<Severity>, Vec<usize>> = BTreeMap::new();
         for position in ready {
@@ -39,7 +43,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Announces the candidates at `ready`, in groups if they share a cause.
+    /// Announces the candidates indexed by `ready`, grouping those that share a cause.
     fn open(&mut self, ready: &[usize], severity: Option<Severity>, quiet: bool) {
         let mut pool = Vec::new();
         for position in ready {
@@ -47,8 +51,8 @@ impl<'a> Planner<'a> {
             let group = self.open_group_for(candidate, quiet);
             let group = group.filter(|group| candidate.group != Some(group.id));
             let is_over = matches!(self.stages[*position], Stage::Opens { over: true, .. });
-            // It was only listed in its group, or the group had low priority. It needs a
-            // notification of its own, so it leaves that group.
+            // The candidate needs its own notification, so remove it from its current group. That
+            // group was either low-priority or only listed the candidate as a dependant.
             if self.group_of(candidate).is_some() {
                 self.plan.leaves.push(candidate.incident_id);
             }
@@ -58,10 +62,12 @@ impl<'a> Planner<'a> {
                 None => pool.push(*position),
             }
         }
+
         let ready: BTreeSet<usize> = pool.iter().copied().collect();
         if ready.is_empty() {
             return;
         }
+
         pool.extend(
             self.company(quiet).filter(|it| self.input.candidates[*it].severity == severity),
         );
@@ -72,13 +78,14 @@ impl<'a> Planner<'a> {
                 self.form(&cluster.cause, &cluster.members, quiet);
             }
         }
+
         for position in ready.difference(&grouped) {
             self.alone(*position, quiet);
         }
     }
 
-    /// Outages that were found late are grouped only with each other. The notification of a present
-    /// group could not say that they are over.
+    /// Announces outages that were detected late. They are grouped only with each other, because
+    /// the notification for an ongoing group couldn't report them as resolved.
     pub(super) fn open_late(&mut self, mut late: Vec<usize>) {
         for cluster in clusters(self.input, &late) {
             self.form(&cluster.cause, &cluster.members, false);
@@ -88,13 +95,14 @@ impl<'a> Planner<'a> {
         late.into_iter().for_each(|position| self.alone(position, false));
     }
 
-    /// An open group with a cause of `candidate` that began at about the same time.
+    /// Returns an open group that shares a cause with `candidate` and started at about the same
+    /// time.
     pub(super) fn open_group_for(&self, candidate: &Candidate, quiet: bool) -> Option<&'a Group> {
         let causes = cause::causes(candidate);
         let start = (candidate.started_at, candidate.interval_ms);
         let mut groups = self.input.groups.iter().filter(|group| {
-            // A group has either low priority or not, because the two notify different people and
-            // end at different times.
+            // Don't mix priorities in a group, because they notify different users and resolve at
+            // different times.
             group.quiet == quiet
                 && group.severity.is_none_or(|severity| Some(severity) == candidate.severity)
                 && causes.contains(&group.cause)
@@ -106,16 +114,17 @@ impl<'a> Planner<'a> {
         groups.next()
     }
 
-    /// Whether the group has a parent as its lead, and the monitors that wait because of it. If a
-    /// monitor still fails when the parent is up again, people are notified of it separately.
+    /// Returns `true` if the group consists of a parent monitor as lead and its suppressed
+    /// dependants. A dependant that is still failing after the parent recovers is announced
+    /// separately.
     fn is_led_by_its_cause(&self, group: &Group) -> bool {
         let mut lead = self.input.candidates.iter().filter(|one| one.incident_id == group.lead);
         group.cause.kind == CauseKind::Parent
             && lead.next().is_none_or(|lead| lead.name == group.cause.value)
     }
 
-    /// Other failing incidents that may share a cause: those that were announced alone,
-    /// and those that open soon.
+    /// Returns the indices of other failing incidents that could join a new group, because they
+    /// were announced individually or are due to be announced soon.
     fn company(&self, quiet: bool) -> impl Iterator<Item = usize> + use<'_, 'a> {
         let candidates = self.input.candidates.iter().enumerate();
         let alone = candidates.filter(move |(position, candidate)| {

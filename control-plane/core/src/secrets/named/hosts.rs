@@ -1,22 +1,22 @@
-//! The hosts that may receive a named secret.
+//! The allowlist of hosts that may receive a named secret.
 //!
-//! | entry | allows |
+//! | Entry | Allows |
 //! |---|---|
-//! | `api.example.com` | this host, with any scheme and port |
-//! | `*.example.com` | every host below this domain |
-//! | `db.example.com:5432` | only this port |
-//! | `https://api.example.com` | only this scheme and port |
+//! | `api.example.com` | This host, with any scheme and port |
+//! | `*.example.com` | Any subdomain |
+//! | `db.example.com:5432` | Only this port |
+//! | `https://api.example.com` | Only this scheme and port |
 
 use hyperverge_protocol::egress::{is_tls_host, parse_endpoint};
 use hyperverge_protocol::problem::FieldProblem;
 use url::Url;
 
-/// The most entries of one secret.
+/// Maximum number of allowed hosts per secret.
 pub const HOSTS: usize = 100;
 const RULE: &str = "must be a host such as api.example.com, *.example.com or db.example.com:5432, \
                     or an origin such as https://api.example.com";
 
-/// An entry, or the receiver of a request.
+/// A parsed allowlist entry or request destination.
 #[derive(Debug)]
 struct Host {
     scheme: Option<String>,
@@ -28,7 +28,7 @@ impl Host {
     fn parse(text: &str) -> Option<Self> {
         let (scheme, port, url) = if text.contains("://") {
             let url = Url::parse(text).ok()?;
-            // A WebSocket begins as a request of HTTP.
+            // Treat WebSocket schemes as HTTP, because a WebSocket starts with an HTTP request.
             let scheme = url.scheme().replace("wss", "https").replace("ws", "http");
             (Some(scheme), url.port_or_known_default(), url)
         } else {
@@ -48,7 +48,7 @@ impl Host {
     }
 }
 
-/// An entry, and whether it stands for the hosts below it.
+/// Parses an allowlist entry, returning the host and whether it is a wildcard.
 fn entry(text: &str) -> Option<(Host, bool)> {
     let text = text.trim().trim_end_matches('/');
     let (scheme, rest) = text.split_at(text.find("://").map_or(0, |at| at + 3));
@@ -59,12 +59,13 @@ fn entry(text: &str) -> Option<(Host, bool)> {
     (is_plain && fits).then_some((host, domain.is_some()))
 }
 
-/// The entries in their usual spelling, or the errors of the field `hosts`.
+/// Validates the `hosts` field and returns its entries in canonical form.
 pub fn normal_hosts(given: &[String]) -> Result<Vec<String>, Vec<FieldProblem>> {
     if !(1..=HOSTS).contains(&given.len()) {
         let rule = format!("must list 1 to {HOSTS} hosts that may receive the secret");
         return Err(vec![FieldProblem::new("hosts", rule)]);
     }
+
     let (mut hosts, mut problems) = (Vec::new(), Vec::new());
     for (index, text) in given.iter().enumerate() {
         match entry(text).map(|(host, is_domain)| host.text(if is_domain { "*." } else { "" })) {
@@ -76,7 +77,7 @@ pub fn normal_hosts(given: &[String]) -> Result<Vec<String>, Vec<FieldProblem>> 
     if problems.is_empty() { Ok(hosts) } else { Err(problems) }
 }
 
-/// Whether an entry allows `receiver`, a URL or `host:port`.
+/// Returns `true` if any entry in `hosts` matches `destination`, which is a URL or `host:port`.
 pub(super) fn allow(hosts: &[String], receiver: &str) -> bool {
     let Some(receiver) = Host::parse(receiver) else { return false };
     hosts.iter().filter_map(|text| entry(text)).any(|(host, is_domain)| {

@@ -1,7 +1,8 @@
-//! Named secrets: `{{secret.NAME}}` in a monitor or a channel.
+//! Named secrets, referenced as `{{secret.NAME}}` in monitors and channels.
 //!
-//! The control plane puts the values in, so agents of every version get an ordinary specification.
-//! No error quotes a text with a value in it: an editor may use a secret, but not read it.
+//! The control plane substitutes the values, so agents of any version receive an ordinary
+//! specification. Errors never quote substituted text, because an editor may use a secret but not
+//! read it.
 
 mod hosts;
 mod monitor;
@@ -18,17 +19,18 @@ use hyperverge_protocol::placeholders::{in_url, pieces, secret_name};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
-/// The longest value. A private key of RSA with 8,192 bits has 6.4 KB.
+/// Maximum size of a secret value. For comparison, an 8,192-bit RSA private key is 6.4 KB.
 pub const VALUE_BYTES: usize = 16 * 1024;
-/// The most secrets that one monitor or channel may use.
+/// Maximum number of secrets that one monitor or channel may use.
 pub const USED: usize = 64;
-/// The values of all references of one monitor or channel, each as often as it is named.
+/// Maximum total size of the values substituted into one monitor or channel, counting repeated
+/// references.
 pub const FILLED_BYTES: usize = 512 * 1024;
 pub const NAME_RULE: &str = "must be 1 to 63 letters, digits, `_`, `-` and `.`";
-/// Takes the place of a value while the other rules are checked.
+/// Substituted for real secret values while the rest of a specification is validated.
 pub(crate) const STAND_IN: &str = "value-of-a-secret";
 
-/// What a reference needs of a secret.
+/// A secret's value and the hosts that are allowed to receive it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct NamedSecret {
     pub name: String,
@@ -42,11 +44,12 @@ impl std::fmt::Debug for NamedSecret {
     }
 }
 
-/// Secrets by their names in lower case.
+/// Secrets keyed by lowercase name.
 pub type NamedSecrets = BTreeMap<String, NamedSecret>;
 
 impl NamedSecret {
-    /// The error of `field` if this secret may not go to `receiver`, a URL or `host:port`.
+    /// Returns an error for `field` if this secret may not be sent to `destination`, which is a URL
+    /// or `host:port`.
     pub(crate) fn refusal(&self, field: &str, receiver: &str) -> Option<FieldProblem> {
         let (name, hosts) = (&self.name, self.hosts.join(", "));
         let rule = format!("sends the secret {name} to another host than its own: {hosts}");
@@ -60,26 +63,29 @@ pub fn is_name(name: &str) -> bool {
         && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
 }
 
-/// A value without the line end that files and `echo` add, or the rule that it breaks.
+/// Validates a secret value, and strips the trailing newline that files and `echo` add.
 pub fn normal_value(value: &str) -> Result<String, SecretValueError> {
     let value = value.strip_prefix('\u{feff}').unwrap_or(value).trim_end_matches(['\r', '\n']);
     if value.trim().is_empty() || value.len() > VALUE_BYTES {
         return Err(SecretValueError::InvalidLength);
     }
-    // An agent would take them for its own placeholders.
+    // Reject sequences that an agent would interpret as its own placeholders.
     if value.contains("{{") || value.contains(MARKER) {
         return Err(SecretValueError::ContainsPlaceholder);
     }
     Ok(value.to_owned())
 }
 
-/// Splits a text at its references: text, and the reference that follows it, as it is written and
-/// as a name in lower case. Other placeholders are text.
+/// Splits `text` at its secret references.
+///
+/// Each item is a literal segment and the reference that follows it, given as its source text and
+/// lowercase name. Other placeholders are treated as literal text.
 fn parts(text: &str) -> impl Iterator<Item = (&str, Option<(&str, String)>)> {
     let mut rest = Some(text);
     std::iter::from_fn(move || {
         let all = rest.take()?;
-        // The last `{{` before a `}}` counts, so that `{"a":{{secret.A}}}` has a reference.
+        // Match each `}}` with the closest preceding `{{`, so that the reference in
+        // `{"a":{{secret.A}}}` is found.
         let mut from = 0;
         while let Some(end) = all[from..].find("}}").map(|at| from + at + 2) {
             let start = all[from..end].rfind("{{").map(|at| from + at);
@@ -94,21 +100,22 @@ fn parts(text: &str) -> impl Iterator<Item = (&str, Option<(&str, String)>)> {
     })
 }
 
-/// The names that a text refers to, in lower case.
+/// Returns the lowercase names of the secrets that `text` references.
 pub fn names(text: &str) -> impl Iterator<Item = String> {
     parts(text).filter_map(|(_, reference)| Some(reference?.1))
 }
 
-/// Whether the whole text is one reference.
+/// Returns `true` if `text` consists of exactly one secret reference.
 pub fn is_reference(text: &str) -> bool {
     matches!(parts(text).next(), Some(("", Some((written, _)))) if written == text)
 }
 
-/// Counts what the references of a monitor or channel would add, before any of it is made.
+/// Measures how much substitution would add to a monitor or channel, so that the limit is enforced
+/// before allocating.
 #[derive(Debug, Default)]
 pub(crate) struct FilledSize {
     bytes: usize,
-    /// The field that has exceeded the limit.
+    /// The first field at which the size limit was exceeded.
     field: Option<String>,
 }
 
@@ -127,7 +134,7 @@ impl FilledSize {
     }
 }
 
-/// Replaces each reference for which there is a `value`.
+/// Replaces each secret reference for which `lookup` returns a value.
 pub(crate) fn filled(text: &str, value: impl Fn(&str) -> Option<String>) -> String {
     let part = |(text, reference): (&str, Option<(&str, String)>)| match reference {
         Some((written, name)) => format!("{text}{}", value(&name).as_deref().unwrap_or(written)),
@@ -136,7 +143,7 @@ pub(crate) fn filled(text: &str, value: impl Fn(&str) -> Option<String>) -> Stri
     parts(text).map(part).collect()
 }
 
-/// Like [`filled`], for a URL or a path. A value never decides the host.
+/// Like [`substitute`], but for a URL or path. References in the host are never substituted.
 pub(crate) fn filled_url(url: &str, value: impl Fn(&str) -> Option<String>) -> String {
     let start = if url.starts_with('/') { 0 } else { url.len() };
     let host = url.find("://").filter(|_| start > 0).map_or(start, |at| at + 3);
@@ -144,19 +151,21 @@ pub(crate) fn filled_url(url: &str, value: impl Fn(&str) -> Option<String>) -> S
     format!("{}{}", &url[..path], filled(&url[path..], |name| value(name).as_deref().map(in_url)))
 }
 
-/// The fields of `json` that refer to a secret.
+/// Returns the paths of the fields in `json` that reference a secret.
 pub(crate) fn referring(json: &serde_json::Value) -> Vec<String> {
     super::fields(json, &|text| names(text).next().is_some())
 }
 
-/// The error of a field whose reference cannot be filled.
+/// Returns the error for a field that doesn't support secret references.
 pub(crate) fn misplaced(field: &str) -> FieldProblem {
     let rule = "cannot hold a named secret there; use credentials, a header, a body, or the path or query of a URL";
     FieldProblem::new(field, rule)
 }
 
-/// The error of a field that breaks a rule only with the value. That rule may quote the value, but
-/// the one of a bearer token does not.
+/// Returns the error for a field that became invalid after substitution.
+///
+/// The original message is dropped because it may quote the secret. The bearer token message never
+/// does, so it is kept.
 pub(crate) fn unfit(problem: &FieldProblem) -> FieldProblem {
     let is_token = problem.field.ends_with("auth.bearer");
     let why = if is_token { format!(", which {}", problem.rule) } else { String::new() };

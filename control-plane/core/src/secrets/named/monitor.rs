@@ -1,4 +1,4 @@
-//! Checks and fills the references of a monitor.
+//! Validates and substitutes the secret references in a monitor.
 
 use super::slots::{first_receiver, visit};
 use super::{
@@ -11,7 +11,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Each field that refers to a secret, with the name of the secret in lower case.
+/// Returns a field path and lowercase secret name for each reference in `spec`.
 pub fn monitor_names(spec: &MonitorSpec) -> BTreeSet<(String, String)> {
     let mut found = BTreeSet::new();
     visit(&mut spec.clone(), |slot| {
@@ -20,8 +20,10 @@ pub fn monitor_names(spec: &MonitorSpec) -> BTreeSet<(String, String)> {
     found
 }
 
-/// Like [`MonitorSpec::check_with`], for a specification that may have references. A text that the
-/// `stored` one has in the same field stays allowed.
+/// Like [`MonitorSpec::check_with`], but for a specification that may contain secret references.
+///
+/// A reference in an unsupported field is tolerated if `stored` already has a reference in that
+/// field.
 pub fn check_monitor(
     spec: &MonitorSpec,
     stored: Option<&MonitorSpec>,
@@ -32,12 +34,14 @@ pub fn check_monitor(
     if spec.tls.key.as_deref().is_some_and(is_reference) {
         problems.retain(|problem| problem.field != "tls.key");
     }
+
     let left =
         |spec: MonitorSpec| referring(&json!(MonitorSpec { labels: Default::default(), ..spec }));
     let mut fields = left(checked);
     if let Some(known) = stored.filter(|_| !fields.is_empty()).map(with_stand_ins).map(left) {
         fields.retain(|field| !known.contains(field));
     }
+
     problems.retain(|problem| !fields.contains(&problem.field));
     problems.extend(fields.iter().map(|field| misplaced(field)));
     problems
@@ -49,10 +53,12 @@ fn with_stand_ins(spec: &MonitorSpec) -> MonitorSpec {
     spec
 }
 
-/// The specification with the values of `secrets`. Other references stay text.
+/// Returns `spec` with the values of `secrets` substituted. Unknown references are left unchanged.
 ///
 /// # Errors
-/// The fields that send a secret to another host than its own, or cannot take its value.
+///
+/// Returns an error for each field that would send a secret to a disallowed host, or that is
+/// invalid after substitution.
 pub fn fill_monitor(
     spec: &MonitorSpec,
     secrets: &NamedSecrets,
@@ -61,10 +67,12 @@ pub fn fill_monitor(
     let mut size = FilledSize::default();
     visit(&mut whole, |slot| size.add(&slot.field, slot.text, secrets));
     size.check()?;
+
     visit(&mut whole, |mut slot| {
         let used: BTreeSet<String> = names(slot.text).collect();
         let used = used.iter().filter_map(|name| secrets.get(name));
         problems.extend(used.filter_map(|secret| secret.refusal(&slot.field, &slot.receiver)));
+
         let is_short =
             |name: String| secrets.get(&name).is_some_and(|it| it.value.len() < PATH_KEY_BYTES);
         if names(slot.path()).any(is_short) {
@@ -75,15 +83,18 @@ pub fn fill_monitor(
         }
         slot.fill(|name| secrets.get(name).map(|secret| secret.value.clone()));
     });
+
     if problems.is_empty() {
         problems.extend(whole.check().iter().map(unfit));
     }
     if problems.is_empty() { Ok(whole) } else { Err(problems) }
 }
 
-/// The error if only an admin may store `spec`, because somebody besides the hosts of a secret could
-/// get it, or a token that it gives. An editor may change what an admin has stored, while the secrets
-/// take the same way.
+/// Returns an error if saving `spec` requires an admin, because a secret or a token obtained with
+/// it could reach a host outside the secret's allowlist.
+///
+/// An editor may modify a monitor that an admin saved, provided that the way its secrets are sent
+/// doesn't change.
 pub fn needs_admin(
     spec: &MonitorSpec,
     stored: Option<&MonitorSpec>,
@@ -96,6 +107,7 @@ pub fn needs_admin(
             && host_headers(spec) == host_headers(stored)
             && used(spec).is_subset(&used(stored))
     });
+
     let (name, field) = secrets.values().find_map(|secret| {
         let is_foreign = |receiver: String| !hosts::allow(&secret.hosts, &receiver);
         let steps = spec.flow.steps.iter().map(|step| step.address(&spec.target));
@@ -112,13 +124,15 @@ pub fn needs_admin(
         ];
         ways.into_iter().find_map(|(field, is_open)| is_open.then_some((&secret.name, field)))
     })?;
+
     let rule = format!(
         "needs an admin beside the secret {name}, because another host than its own could get the secret or a token"
     );
     (!is_approved).then(|| FieldProblem::new(field, rule))
 }
 
-/// One address may serve many owners, and this header chooses one.
+/// Returns the monitor's `Host` header values, which select the recipient when one address serves
+/// many tenants.
 fn host_headers(spec: &MonitorSpec) -> Vec<&String> {
     let steps = spec.flow.steps.iter().flat_map(|step| &step.headers);
     let headers = spec.http.headers.iter().chain(&spec.websocket.headers).chain(steps);

@@ -1,4 +1,5 @@
-//! The texts of a monitor that may refer to a named secret, and who receives each of them.
+//! Finds the fields of a monitor that may reference a named secret, and the destination of each
+//! field.
 
 use super::{filled, filled_url, is_reference};
 use crate::secrets::places::{self, Form};
@@ -6,10 +7,10 @@ use hyperverge_protocol::monitor::{Auth, HttpOptions, Kind, MonitorSpec, Step};
 use hyperverge_protocol::placeholders::{BodyForm, in_url};
 use hyperverge_protocol::redaction::is_open_header;
 
-/// A text that may refer to a named secret.
+/// A string field that may contain secret references.
 pub(super) struct Slot<'a> {
     pub(super) field: String,
-    /// A URL, or `host:port`.
+    /// Where the field's value is sent, as a URL or `host:port`.
     pub(super) receiver: String,
     pub(super) text: &'a mut String,
     form: Form,
@@ -17,12 +18,17 @@ pub(super) struct Slot<'a> {
 }
 
 impl Slot<'_> {
-    /// The part of the text in which results hide only long values.
+    /// Returns the part of a URL before the query, where check results only mask long secrets.
+    /// Empty for fields that aren't URLs.
     pub(super) fn path(&self) -> &str {
-        self.text.split(['?', '#']).next().filter(|_| self.form == Form::Url).unwrap_or_default()
+        if self.form != Form::Url {
+            return "";
+        }
+        self.text.split(['?', '#']).next().unwrap_or_default()
     }
 
-    /// Replaces each reference for which there is a `value`, escaped for its place.
+    /// Replaces each reference for which `lookup` returns a value, escaping the value for this
+    /// field's format.
     pub(super) fn fill(&mut self, value: impl Fn(&str) -> Option<String>) {
         let text = &*self.text;
         *self.text = match self.form {
@@ -37,7 +43,7 @@ impl Slot<'_> {
     }
 }
 
-/// The host that a monitor talks to first.
+/// Returns the first host that the monitor connects to.
 pub(super) fn first_receiver(spec: &MonitorSpec) -> String {
     match spec.kind {
         Kind::Dns => spec.dns.server.clone().unwrap_or_default(),
@@ -45,15 +51,16 @@ pub(super) fn first_receiver(spec: &MonitorSpec) -> String {
     }
 }
 
-/// Calls `see` with every slot.
+/// Calls `visitor` for every field that may contain secret references.
 pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(Slot<'_>)) {
     let (target, http) = (first_receiver(spec), spec.http.clone());
-    // The name of a step may look like any field, so each step is visited alone.
+    // Visit each step separately, because a step's name could mimic any field path.
     let mut steps = std::mem::take(&mut spec.flow.steps);
     places::visit(spec, |field, form, text| {
         let name = field.split_once('.').map_or("", |(_, name)| name).to_owned();
         slot((field, &name), form, text, (&target, &http)).into_iter().for_each(&mut see);
     });
+
     for (index, step) in steps.iter_mut().enumerate() {
         let (address, prefix) = (step.address(&target), format!("flow.steps[{}].", step.name));
         let (headers, body, auth) = (step.headers.clone(), step.body.clone(), step.auth.clone());
@@ -65,6 +72,7 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(Slot<'_>)) {
         });
     }
     spec.flow.steps = steps;
+
     for (index, step) in spec.tcp.steps.iter_mut().enumerate() {
         if let Step::Send(text) = step {
             let field = format!("tcp.steps[{index}].send");
@@ -75,7 +83,8 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(Slot<'_>)) {
     }
 }
 
-/// `name` is the field within its section. `None` for a text that results may repeat.
+/// Builds the site for a field, where `name` is the field's path within its section. Returns `None`
+/// if check results could reveal the field's value.
 fn slot<'a>(
     (field, name): (String, &str),
     form: Form,
@@ -83,15 +92,17 @@ fn slot<'a>(
     (address, request): (&str, &HttpOptions),
 ) -> Option<Slot<'a>> {
     let header = name.strip_prefix("headers.").or_else(|| name.strip_prefix("metadata."));
-    // Agents also send such headers to the targets of redirects.
+    // Exclude headers that agents also forward to redirect targets.
     if header.is_some_and(is_open_header) {
         return None;
     }
+
     let receiver = match (&request.auth, form) {
         (Some(Auth::Oauth2(client)), _) if name.starts_with("auth.oauth2.") => &client.token_url,
         (_, Form::Proxy) => text.as_str(),
         _ => address,
     };
+
     let is_json = text.starts_with(['{', '[']) && !text.starts_with("{{");
     let declared =
         request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));

@@ -20,7 +20,8 @@ fn flow(steps: Value) -> Value {
     json!({ "kind": "flow", "flow": { "steps": steps } })
 }
 
-/// Monitors with a reference, the place of the value, and its text there.
+/// Returns test cases of monitor fields, the JSON pointer to the reference, and the expected value
+/// after substitution.
 fn places() -> Vec<(Value, &'static str, &'static str)> {
     let (key, form) =
         ("{{secret.KEY}}", json!({ "Content-Type": "application/x-www-form-urlencoded" }));
