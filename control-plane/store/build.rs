@@ -1,4 +1,4 @@
-//! Embeds the migrations.
+//! Embeds the SQL migrations in the crate.
 
 #[path = "../embed.rs"]
 mod embed;

@@ -1,7 +1,7 @@
-//! The only file of this crate that reads clocks and randomness.
+//! The crate's only source of time and randomness.
 //!
-//! What is stored, or compared between processes, uses the database's time
-//! (`Tx::now`). This clock is for waiting, measuring and creating ids.
+//! Use these functions for waiting, measuring durations and generating IDs. Times that are stored
+//! or compared between processes must come from the database (`Tx::now`).
 
 use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -9,38 +9,40 @@ use rand::rngs::StdRng;
 use std::time::{Instant, SystemTime};
 use uuid::Uuid;
 
-/// A time of the monotonic clock.
+/// Returns the current monotonic time.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub fn monotonic() -> Instant {
     Instant::now()
 }
 
-/// A new UUIDv7.
+/// Generates a UUIDv7.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub fn new_id<I: Id>() -> I {
     I::from_uuid(Uuid::now_v7())
 }
 
-/// Wall-clock time, ms since the Unix epoch. Use it only for times that other systems read, such as
-/// in tokens, certificates and mails.
+/// Returns the current wall-clock time, relative to the Unix epoch.
+///
+/// Only use this for times that external systems read, such as those in tokens, certificates and
+/// emails.
 pub fn wall_ms() -> Timestamp {
     let since = wall().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     Timestamp::UNIX_EPOCH + TimeDelta::from_std(since)
 }
 
-/// The same in full precision, for spans.
+/// Returns the wall-clock time at full precision, for tracing spans.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub fn wall() -> SystemTime {
     SystemTime::now()
 }
 
-/// Random bytes for an id, without the cost of a new generator.
+/// Returns random bytes for an ID, without the cost of seeding a new generator.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub fn random_bytes<const BYTES: usize>() -> [u8; BYTES] {
     rand::random()
 }
 
-/// A random generator with a seed of the system, for jitter and secrets.
+/// Returns a random number generator seeded from system entropy, suitable for jitter and secrets.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub fn rng() -> StdRng {
     use rand::SeedableRng;

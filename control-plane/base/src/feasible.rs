@@ -1,7 +1,7 @@
-//! Finds values that are valid, but that no agent can use, such as a key that does not fit its
-//! certificate.
+//! Detects monitor settings that are well formed but unusable by agents, such as a private key that
+//! doesn't match its certificate.
 //!
-//! Requests with new ones are refused. A stored value stays allowed until somebody changes it.
+//! Only new or changed values are rejected. A value that is already stored remains allowed.
 
 use hyperverge_control_core::heartbeat;
 use hyperverge_control_core::secrets::named::is_reference;
@@ -16,7 +16,8 @@ use rustls::{Error, InconsistentKeys};
 use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject;
 
-/// Returns an error for each such value in `spec` that `stored` does not have.
+/// Returns a validation error for each unusable value in `spec`, ignoring values that are unchanged
+/// from `stored`.
 pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
     let tls = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
     let mut found = heartbeat::problems(spec);
@@ -24,12 +25,17 @@ pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldPr
     if !is_named && stored.is_none_or(|stored| tls(stored) != tls(spec)) {
         found.extend(key_problems(spec));
     }
+
     if stored.is_none_or(|stored| stored.tls.ca != spec.tls.ca) {
         found.extend(authorities(&spec.tls));
     }
+
     for (index, source) in spec.assert.iter().enumerate().take(ASSERTIONS) {
         let is_new = stored.is_none_or(|stored| !stored.assert.contains(source));
-        let expression = Expression::parse(source, spec.kind).ok().filter(|_| is_new);
+        if !is_new {
+            continue;
+        }
+        let expression = Expression::parse(source, spec.kind).ok();
         let rule = expression.and_then(|expression| expression.pointless());
         let field = format!("assert[{index}]");
         found.extend(rule.map(|rule| FieldProblem::new(field, rule.to_string())));
@@ -37,7 +43,7 @@ pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldPr
     found
 }
 
-/// Checks whether `tls.key` fits `tls.certificate`. Other rules check the rest.
+/// Checks that `tls.key` matches `tls.certificate`. The other TLS settings are validated elsewhere.
 pub fn key_problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
     own_certificate(&spec.tls).into_iter().collect()
 }
@@ -49,6 +55,7 @@ fn own_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
     let Ok(key) = PrivateKeyDer::from_pem_slice(key.as_bytes()) else {
         return Some(FieldProblem::new("tls.key", usable));
     };
+
     match CertifiedKey::from_der(chain, key, &default_provider()) {
         Ok(_) => None,
         Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
@@ -67,7 +74,7 @@ fn authorities(tls: &TlsOptions) -> Option<FieldProblem> {
             let rule = format!("must hold authorities only; certificate {number} cannot be one");
             Some(FieldProblem::new("tls.ca", rule))
         }
-        // Another rule limits their number.
+        // The number of certificates is validated elsewhere.
         Err(PemError::Count) | Ok(_) => None,
     }
 }

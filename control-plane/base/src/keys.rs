@@ -1,25 +1,25 @@
-//! This installation's keys.
+//! The installation's cryptographic keys.
 //!
-//! | key | signs or encrypts | needed by |
+//! | Key | Protects | Needed by |
 //! |---|---|---|
-//! | link | the link's handshake | gateway; the API puts its public half into tokens |
-//! | assignment | assignment sets | scheduler; never a process that is only `api` |
-//! | session | access tokens | api |
-//! | wrapping | stored secrets (XChaCha20-Poly1305) | every role |
+//! | link | The agent handshake | Gateway. The API embeds the public key in enrolment tokens |
+//! | assignment | Assignment sets | Scheduler. Never an API-only process |
+//! | session | Access tokens | API |
+//! | wrapping | Stored secrets (XChaCha20-Poly1305) | Every role |
 //!
-//! They are separate, so that a stolen key of one role does not reveal the others. Anyone with the
-//! assignment key controls what agents do.
+//! The keys are separate so that compromising one role's key doesn't expose the others. Anyone who
+//! holds the assignment key can control the agents.
 //!
-//! During a rotation there are several keys of a kind. Files and settings hold them, and the
-//! database says by fingerprints which one is current. It never has a key itself.
+//! During a rotation, several keys of the same kind coexist. Keys are loaded from files or
+//! settings. The database stores only fingerprints, which identify the current key.
 //!
-//! | file | does |
+//! | File | Purpose |
 //! |---|---|
-//! | `keys/files.rs` | reads key files, and creates them at the first start |
-//! | `keys/signing.rs`, `keys/seal.rs` | choose the key for a signature or a secret |
-//! | `keys/next.rs` | replaces the wrapping key of a stopped installation |
-//! | `startup/known_keys.rs`, `scheduler/src/keys.rs` | follow the database, at the start and later |
-//! | `rotation/` | has the commands `keys …` |
+//! | `keys/files.rs` | Reads key files, and creates them on first start |
+//! | `keys/signing.rs`, `keys/seal.rs` | Select the key for signing or encryption |
+//! | `keys/next.rs` | Replaces the wrapping key while the installation is stopped |
+//! | `startup/known_keys.rs`, `scheduler/src/keys.rs` | Sync with the database at startup and at run time |
+//! | `rotation/` | Implements the `keys` subcommands |
 
 mod files;
 mod kind;
@@ -43,7 +43,7 @@ use ring::Ring;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// The keys of one process. All clones follow a rotation.
+/// A shared handle to this process's keys. A key rotation is visible to all clones.
 #[derive(Clone)]
 pub struct Keys(watch::Sender<Arc<Rings>>);
 
@@ -57,12 +57,12 @@ impl std::ops::Index<KeyKind> for Rings {
     }
 }
 
-/// Tells when the keys change.
+/// A subscription to key changes.
 #[derive(Debug)]
 pub struct KeyChanges(watch::Receiver<Arc<Rings>>);
 
 impl KeyChanges {
-    /// Ends at the next change.
+    /// Waits until the keys change.
     pub async fn next(&mut self) {
         if self.0.changed().await.is_err() {
             std::future::pending::<()>().await;
@@ -84,15 +84,17 @@ impl Keys {
         self.0.borrow().clone()
     }
 
-    /// A copy with other keys of one kind. The first of them is the current one.
+    /// Returns a copy in which the keys of one kind are replaced by `current` and `additional`.
     pub fn with(&self, kind: KeyKind, first: Seed, more: &[Seed]) -> Self {
         let mut rings = self.rings().0.clone();
         rings[kind as usize] = Ring::of(kind, &[&[first], more].concat());
         Self::new(rings)
     }
 
-    /// Keeps those of its keys and of `more` that the installation knows, in their present states.
-    /// Fails with a key that is needed and missing, and then changes nothing.
+    /// Updates the loaded keys to match the fingerprints and states in `known`, taking any missing
+    /// keys from `extra`. Unlisted keys are dropped.
+    ///
+    /// If a required key is unavailable, returns that key as the error and changes nothing.
     pub fn arrange<'k>(
         &self,
         more: Option<&Self>,
@@ -104,28 +106,29 @@ impl Keys {
             rings.0[kind as usize] =
                 rings[kind].arranged(more.as_ref().map(|it| &it[kind]), of_kind)?;
         }
+
         if rings != *self.rings() {
             self.0.send_replace(Arc::new(rings));
         }
         Ok(())
     }
 
-    /// For a part that must act when the keys change.
+    /// Subscribes to key changes.
     pub fn changes(&self) -> KeyChanges {
         KeyChanges(self.0.subscribe())
     }
 
-    /// The fingerprint of the current key.
+    /// Returns the fingerprint of the current key of the given kind.
     pub fn current(&self, kind: KeyKind) -> String {
         self.rings()[kind].current().fingerprint.clone()
     }
 
-    /// The fingerprints of the old keys and the current one.
+    /// Returns the fingerprints of the current key and of any old keys that are not yet retired.
     pub fn active(&self, kind: KeyKind) -> Fingerprints {
         self.rings()[kind].active().iter().map(|key| &key.fingerprint).collect()
     }
 
-    /// The fingerprints of all keys that it has.
+    /// Returns the fingerprints of all loaded keys.
     pub fn held(&self) -> Fingerprints {
         self.rings().0.iter().flat_map(|ring| &ring.keys).map(|key| &key.fingerprint).collect()
     }

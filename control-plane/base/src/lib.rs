@@ -1,6 +1,10 @@
-//! What every crate of the control plane needs: settings, keys, the clock, roles and logs.
+//! Foundations shared by all control plane crates. This crate never accesses the database.
 //!
-//! It knows no database.
+//! - `settings` loads and validates the configuration, and is a good place to start.
+//! - `keys` holds the installation's signing and encryption keys.
+//! - `clock` is the source of time, IDs and randomness.
+//! - `roles` defines the services that a process can run.
+//! - `telemetry` provides logging.
 
 pub mod clock;
 pub mod feasible;

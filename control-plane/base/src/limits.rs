@@ -1,14 +1,14 @@
-//! The limits that every crate of the control plane can use.
+//! Limits on queues, bodies, pages and timeouts that are available to all control plane crates.
 //!
-//! A limit bounds a queue, a body, a page or a wait. Put it into the lowest crate that uses it, because
-//! a change here compiles every crate above again. What an operator may change is a setting (`[limits]`).
+//! Define a limit in the lowest crate that needs it, because changing this file recompiles every
+//! dependent crate. Limits that operators can adjust belong in the `[limits]` settings instead.
 
-/// Entries of `server.cors_origins`.
+/// Maximum number of entries in `server.cors_origins`.
 pub const CORS_ORIGINS: usize = 64;
-/// Networks in `server.trusted_proxies`.
+/// Maximum number of networks in `server.trusted_proxies`.
 pub const TRUSTED_PROXIES: usize = 256;
-/// Entries of `server.page_hosts`.
+/// Maximum number of entries in `server.page_hosts`.
 pub const PAGE_HOSTS: usize = 1_000;
 
-/// Entries of `[secrets] allow`.
+/// Maximum number of entries in `[secrets] allow`.
 pub const SECRET_GRANTS: usize = 10_000;

@@ -1,15 +1,15 @@
-//! An installation on one host, with its own agent.
+//! Setup state for a single-host installation, which runs its own agent.
 //!
-//! The package and the image `hyperverge` create the folder `one-host` beside the data. Where it
-//! exists, the server listens on all addresses, and the first registration needs a code.
+//! The `hyperverge` package and image create a `one-host` directory in the data directory. When it
+//! exists, the server listens on all interfaces and the first registration requires a setup code.
 //!
-//! | file | has | exists |
+//! | File | Contents | Lifetime |
 //! |---|---|---|
-//! | `code` | the code for the first registration | until that registration |
-//! | `address` | the console's address with the code, for the installer to print | the same |
-//! | `public-url` | the address at which the owner registered | from then on |
-//! | `agent-token` | the enrolment token of the host's agent | until the agent is enrolled |
-//! | `complete` | nothing | once that token was written |
+//! | `code` | The setup code | Until the first registration |
+//! | `address` | The console URL with the code, for the installer to print | Until the first registration |
+//! | `public-url` | The URL that the owner registered through | After the first registration |
+//! | `agent-token` | The local agent's enrolment token | Until the agent enrols |
+//! | `complete` | Empty | After the token is written |
 
 use crate::clock;
 use crate::settings::{Settings, origin};
@@ -27,25 +27,25 @@ const PUBLIC_URL: &str = "public-url";
 const AGENT_TOKEN: &str = "agent-token";
 const COMPLETE: &str = "complete";
 
-/// The folder of an installation on one host.
+/// The setup directory of a single-host installation.
 #[derive(Debug, Clone)]
 pub struct OneHost {
     folder: PathBuf,
 }
 
 impl OneHost {
-    /// `None` in every other installation.
+    /// Returns the setup directory, or `None` if this is not a single-host installation.
     pub fn of(settings: &Settings) -> Option<Self> {
         let folder = settings.data_dir().join("one-host");
         folder.is_dir().then_some(Self { folder })
     }
 
-    /// The file with the address to open.
+    /// Returns the path of the file that contains the setup URL.
     pub fn address_file(&self) -> PathBuf {
         self.folder.join(ADDRESS)
     }
 
-    /// Writes the address for the first registration. A restart keeps its code.
+    /// Writes the URL for the first registration. The setup code is reused across restarts.
     pub fn invite_owner(&self, public_url: &str) -> io::Result<()> {
         let code =
             self.read(CODE).unwrap_or_else(|| hex::encode(clock::rng().random::<[u8; 16]>()));
@@ -54,13 +54,14 @@ impl OneHost {
         self.write(ADDRESS, &format!("{}/#setup={code}", public_url.trim_end_matches('/')))
     }
 
-    /// Whether `typed` is the code. Comparing digests takes a time that says nothing about it.
+    /// Returns `true` if `input` matches the setup code. Digests are compared so that timing
+    /// reveals nothing about the code.
     pub fn is_code(&self, typed: &str) -> bool {
         let typed = Sha256::digest(typed.trim().to_ascii_lowercase());
         self.read(CODE).is_some_and(|code| Sha256::digest(code) == typed)
     }
 
-    /// The default of `server.public_url`, once it is known.
+    /// Returns the saved default for `server.public_url`, if any.
     pub fn public_url(&self) -> Option<String> {
         origin(&self.read(PUBLIC_URL)?).ok()
     }
@@ -69,12 +70,13 @@ impl OneHost {
         self.write(PUBLIC_URL, url)
     }
 
-    /// Whether the host's agent has been given a token.
+    /// Returns `true` once the local agent has been issued an enrolment token.
     pub fn is_complete(&self) -> bool {
         self.folder.join(COMPLETE).exists()
     }
 
-    /// Hands the host's agent its token, and ends the code.
+    /// Completes setup by invalidating the setup code and writing the local agent's enrolment
+    /// token.
     pub fn complete(&self, agent_token: &str) -> io::Result<()> {
         self.remove(ADDRESS)?;
         self.remove(CODE)?;
@@ -87,7 +89,7 @@ impl OneHost {
         Some(text.trim().to_owned()).filter(|text| !text.is_empty())
     }
 
-    /// Other programs wait for these files, so each appears whole.
+    /// Writes a file atomically, because other processes read it as soon as it appears.
     fn write(&self, name: &str, line: &str) -> io::Result<()> {
         let draft = self.folder.join(format!(".{name}"));
         let mut options = fs::OpenOptions::new();
@@ -105,8 +107,9 @@ impl OneHost {
     }
 }
 
-/// The address from which this host reaches other networks. Connecting a UDP socket only asks the
-/// routing table, and sends nothing.
+/// Returns the local IP address that this host uses for outbound traffic.
+///
+/// Connecting a UDP socket only consults the routing table, so no packets are sent.
 pub(crate) fn host_address() -> Option<IpAddr> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
     socket.connect((Ipv4Addr::new(203, 0, 113, 1), 9)).ok()?;

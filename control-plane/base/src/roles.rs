@@ -1,25 +1,25 @@
-//! The four services, and which of them this process runs.
+//! The four control plane roles, and the set of roles that a process runs.
 
 use clap::ValueEnum;
 use std::collections::BTreeSet;
 
-/// A service.
+/// A service that a control plane process can run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub enum Role {
-    /// REST API, console and status pages.
+    /// Serves the REST API, web console and status pages.
     Api,
-    /// Connections of agents, and their results.
+    /// Accepts agent connections and ingests their results.
     Gateway,
-    /// Assignments, offline agents, incidents and retention.
+    /// Assigns monitors, detects offline agents, and manages incidents and retention.
     Scheduler,
-    /// Delivery of notifications.
+    /// Delivers notifications.
     Notifier,
 }
 
 impl Role {
     const ALL: [Self; 4] = [Self::Api, Self::Gateway, Self::Scheduler, Self::Notifier];
 
-    /// The word on the command line and in metrics.
+    /// Returns the name used on the command line and in metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Api => "api",
@@ -29,7 +29,7 @@ impl Role {
         }
     }
 
-    /// The TCP port of a process that runs only this service.
+    /// Returns the default TCP port for a process that runs only this role.
     fn port(self) -> u16 {
         match self {
             Self::Api => 4000,
@@ -39,8 +39,9 @@ impl Role {
         }
     }
 
-    /// The variable for the port of a process that runs only this service. It overrides `PORT`, so
-    /// that all services can share one environment.
+    /// Returns the environment variable that sets the port for a process that runs only this role.
+    ///
+    /// It overrides `PORT`, so that all roles can share one environment.
     fn port_variable(self) -> &'static str {
         match self {
             Self::Api | Self::Gateway => "PORT",
@@ -50,33 +51,35 @@ impl Role {
     }
 }
 
-/// The services of this process.
+/// The roles that this process runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Roles(BTreeSet<Role>);
 
 impl Roles {
-    /// The named services, or all if none is named.
+    /// Creates a set of roles. An empty list enables all roles.
     pub fn new(named: &[Role]) -> Self {
         let named: BTreeSet<_> = named.iter().copied().collect();
         if named.is_empty() { Self(Role::ALL.into()) } else { Self(named) }
     }
 
-    /// Whether this process runs `role`.
+    /// Returns `true` if this process runs `role`.
     pub fn has(&self, role: Role) -> bool {
         self.0.contains(&role)
     }
 
-    /// Whether this process signs assignments, and so needs the assignment key.
+    /// Returns `true` if this process signs assignments, and therefore needs the private assignment
+    /// key.
     pub fn signs_assignments(&self) -> bool {
         self.has(Role::Scheduler)
     }
 
-    /// The TCP port if the configuration has none. If the API runs here, it is the API's.
+    /// Returns the TCP port to use if none is configured. The API's port takes precedence if that
+    /// role is enabled.
     pub fn default_port(&self) -> u16 {
         self.0.first().copied().unwrap_or(Role::Api).port()
     }
 
-    /// Copies the port from this process's own variable to `PORT`, if the variable is set.
+    /// Overwrites `PORT` in `environment` with the role-specific port variable, if that is set.
     pub fn choose_port(&self, environment: &mut Vec<(String, String)>) {
         let role = self.0.first().copied().unwrap_or(Role::Api);
         let own = environment.iter().find(|(name, _)| name == role.port_variable());
@@ -85,7 +88,7 @@ impl Roles {
         environment.push(("PORT".to_owned(), port));
     }
 
-    /// The words of the services, in a fixed order.
+    /// Returns the names of the enabled roles, in a stable order.
     pub fn words(&self) -> Vec<&'static str> {
         self.0.iter().map(|role| role.as_str()).collect()
     }

@@ -1,9 +1,10 @@
-//! Configuration of the control plane: `control-plane.toml`, then the environment, then flags.
+//! Control plane configuration, layered from `control-plane.toml`, environment variables and flags.
 //!
-//! The structs below have every key with its default, and nothing reads configuration from
-//! elsewhere. To add a key, add a field with a default, and if it has a rule, a line in
-//! `settings/check.rs`. Secrets are [`Secret`]s, so that no log shows one. Each may also come from
-//! a file (`HYPERVERGE_DATABASE__URL_FILE`) or from a secret manager (`settings/managed.rs`).
+//! The structs in this module define every setting and its default. To add a setting, add a field
+//! with a default, and put any validation in `settings/check.rs`.
+//!
+//! Sensitive values use [`Secret`] so that they are never logged. They can also be read from a file
+//! (such as `HYPERVERGE_DATABASE__URL_FILE`) or from a secret manager (see `settings/managed.rs`).
 
 mod args;
 mod bound;
@@ -41,7 +42,7 @@ use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
-/// Everything that an operator can set.
+/// The complete control plane configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
@@ -65,82 +66,91 @@ pub struct Settings {
     pub limits: LimitsSettings,
 }
 
-/// `[server]`: REST API, console, health and metrics.
+/// The `[server]` section, which configures the REST API, console, health checks and metrics.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServerSettings {
-    /// `address:port`. Port 0 picks a free one.
+    /// The `address:port` to listen on. Port 0 selects a free port.
     pub listen: String,
-    /// The URL for people. Links in notifications begin with it.
+    /// The URL at which users reach the console. Used as the base for links in notifications.
     pub public_url: String,
-    /// Nobody has set `public_url`, so it comes from `listen` or from the first registration.
+    /// Whether `public_url` was inferred from `listen` or the first registration rather than
+    /// configured.
     #[serde(skip)]
     pub is_url_guessed: bool,
-    /// PEM files. Empty: plain HTTP, for use behind a proxy with TLS.
+    /// Path of the PEM certificate to use with `tls_key`. If empty, the server uses plain HTTP, for
+    /// use behind a TLS-terminating proxy.
     pub tls_cert: String,
     pub tls_key: String,
     /// Networks of the reverse proxies whose `Forwarded` or `X-Forwarded-For` header is trusted.
     pub trusted_proxies: Vec<String>,
-    /// Origins whose pages may call the API from a browser. `*` allows all.
+    /// Origins that may call the API from a browser. `*` allows any origin.
     pub cors_origins: Vec<String>,
-    /// The host names that status pages may have, each of which serves only its page. Empty: any.
+    /// Custom domains that status pages may use. Each domain serves only its own page. If empty,
+    /// any domain is allowed.
     pub page_hosts: Vec<String>,
-    /// Whether `/metrics` answers requests that a reverse proxy has passed on.
+    /// Whether `/metrics` serves requests forwarded by a reverse proxy.
     pub proxied_metrics: bool,
-    /// The folder with the agent's packages, which new hosts download.
+    /// Directory containing the agent packages that new hosts download.
     pub agent_packages: String,
 }
 
-/// `[link]`: the QUIC listener for agents.
+/// The `[link]` section, which configures the QUIC listener for agents.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LinkSettings {
     pub listen: String,
-    /// `host:port`s in enrolment tokens. Empty: the host of `server.public_url`.
+    /// The `host:port` addresses to put in enrolment tokens. Defaults to the host of
+    /// `server.public_url`.
     pub advertise: Vec<String>,
 }
 
-/// `[database]`.
+/// The `[database]` section, which configures the database connection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DatabaseSettings {
-    /// `sqlite:///path`, or one or several `postgres://` URLs separated by commas.
+    /// Either `sqlite:///path` or a comma-separated list of `postgres://` URLs.
     pub url: Secret,
-    /// Replaces the password of each PostgreSQL URL. Empty: they keep theirs.
+    /// If set, overrides the password in each PostgreSQL URL.
     pub password: Secret,
 }
 
-/// `[keys]`: this installation's keys. A key that is given as text (normally through `…_FILE`) is
-/// not read from `dir`.
+/// The `[keys]` section, which configures the installation's keys.
+///
+/// A key that is set here, usually through a `_FILE` environment variable, is not read from `dir`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KeysSettings {
-    /// Empty: `keys` beside the SQLite file, or /var/lib/hyperverge/keys.
+    /// The key directory. Defaults to `keys` next to the SQLite file, or
+    /// `/var/lib/hyperverge/keys`.
     pub dir: String,
-    /// ed25519 private keys, PKCS#8 PEM or 64 hexadecimal digits.
+    /// An Ed25519 private key, as PKCS#8 PEM or 64 hex digits. `assignment` and `session` use the
+    /// same format.
     pub link: Secret,
     pub assignment: Secret,
     pub session: Secret,
-    /// 64 hexadecimal digits.
+    /// The key that encrypts stored secrets, as 64 hex digits.
     pub wrapping: Secret,
-    /// `JWT_SECRET`: any text of at least 32 bytes, from which the session key is derived.
+    /// A string of at least 32 bytes from which the session key is derived. Also set by
+    /// `JWT_SECRET`.
     pub jwt_secret: Secret,
 }
 
-/// `[tls]`: certificate authorities that outgoing connections trust, besides the public ones and
-/// the host's.
+/// The `[tls]` section, which adds trusted CAs for outbound connections on top of the public and
+/// system roots.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TlsSettings {
-    /// A PEM file of certificate authorities. Empty: none.
+    /// Optional path of a PEM file containing CA certificates.
     pub ca_file: String,
 }
 
-/// `[log]`.
+/// The `[log]` section, which configures logging.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogSettings {
-    /// error, warn, info, debug or trace; or directives such as `info,quinn=debug`.
+    /// A level (`error`, `warn`, `info`, `debug` or `trace`), or filter directives such as
+    /// `info,quinn=debug`.
     pub level: String,
     pub format: LogFormat,
 }
@@ -153,36 +163,38 @@ pub enum LogFormat {
     Text,
 }
 
-/// `[retention]`.
+/// The `[retention]` section, which controls how long data is kept.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RetentionSettings {
-    /// Days to keep results, and what explains them.
+    /// Number of days to keep check results and their supporting data.
     pub results_days: u32,
-    /// Days to keep uptime, and the data of long charts.
+    /// Number of days to keep uptime history and the summaries used by long-range charts.
     pub uptime_days: u32,
 }
 
 impl RetentionSettings {
-    /// How long revisions and notifications are kept. Both results and uptime need them.
+    /// Returns the number of days to keep revisions and notifications, which both results and
+    /// uptime history depend on.
     pub fn history_days(&self) -> u32 {
         self.results_days.max(self.uptime_days)
     }
 }
 
-/// `[correlator]`.
+/// The `[correlator]` section, which configures incident grouping.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CorrelatorSettings {
-    /// How long a notification waits for others with the same cause. 0s is allowed.
+    /// How long a notification is delayed so that it can be grouped with others that have the same
+    /// cause. May be `0s`.
     pub group_wait: Span,
 }
 
-/// `[latency]`.
+/// The `[latency]` section, which configures slowdown detection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LatencySettings {
-    /// Whether to learn the usual durations of checks, and to find slowdowns.
+    /// Whether to learn response time baselines and detect slowdowns.
     pub learn: bool,
 }
 
@@ -192,14 +204,14 @@ impl Default for LatencySettings {
     }
 }
 
-/// `[certificates]`.
+/// The `[certificates]` section, which configures certificate expiry warnings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CertificateSettings {
-    /// Whether certificates that expire soon warn without being asked. An installation that was
-    /// upgraded from a version without such warnings must set this key itself.
+    /// Whether to warn automatically about certificates that expire soon. Installations upgraded
+    /// from a release without these warnings must set this explicitly.
     pub warn: bool,
-    /// Whether the configuration sets `warn`.
+    /// Whether `warn` was set explicitly in the configuration.
     #[serde(skip)]
     pub is_set: bool,
 }
@@ -211,42 +223,44 @@ impl Default for CertificateSettings {
 }
 
 impl CertificateSettings {
-    /// Whether this installation warns.
+    /// Returns `true` if certificate expiry warnings are enabled.
     pub fn warns(&self, is_upgraded: bool) -> bool {
         self.warn && (self.is_set || !is_upgraded)
     }
 }
 
-/// `[liveness]`.
+/// The `[liveness]` section, which configures offline agent detection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LivenessSettings {
-    /// After a start, a pause or a database outage, no agent is marked offline for this long.
+    /// Grace period after a restart, pause or database outage during which no agent is marked
+    /// offline.
     pub grace: Span,
 }
 
-/// `[watchdog]`.
+/// The `[watchdog]` section, which configures external monitoring of the control plane.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WatchdogSettings {
-    /// Called every minute while notifications work. Empty: no calls.
+    /// URL to call every minute for as long as notifications are working. If empty, the watchdog is
+    /// disabled.
     pub url: Secret,
 }
 
-/// `[limits]`: the limits of one process that operators may want to change. The others are
-/// constants in `limits.rs`.
+/// The `[limits]` section, which holds the per-process limits that operators can adjust. Fixed
+/// limits are in `limits.rs`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LimitsSettings {
-    /// Agent sessions of one gateway.
+    /// Maximum number of agent sessions per gateway.
     pub sessions: u32,
-    /// Monitors of one organisation.
+    /// Maximum number of monitors per organisation.
     pub monitors: u32,
-    /// Body of an API request, bytes.
+    /// Maximum size of an API request body, in bytes.
     pub body_bytes: u32,
-    /// API requests of one API token or session. 0: no limit.
+    /// API rate limit per token or session, or 0 for no limit.
     pub token_requests_per_second: u32,
-    /// API requests without a valid token from one address. 0: no limit.
+    /// Rate limit for unauthenticated API requests per IP address, or 0 for no limit.
     pub address_requests_per_second: u32,
 }
 
@@ -268,13 +282,14 @@ impl Default for ServerSettings {
 }
 
 impl ServerSettings {
-    /// Whether a status page may have this host name.
+    /// Returns `true` if a status page may use `host` as its custom domain.
     pub fn allows_page_host(&self, host: &str) -> bool {
         let is_it = |entry: &String| entry.trim().trim_end_matches('.').eq_ignore_ascii_case(host);
         self.page_hosts.is_empty() || self.page_hosts.iter().any(is_it)
     }
 
-    /// The page as visitors reach it: without a host name that it may not have.
+    /// Returns the page as it is served to visitors, with its custom domain removed if that domain
+    /// is not allowed.
     pub fn served(&self, page: &StatusPage) -> StatusPage {
         let host = page.host.clone().filter(|host| self.allows_page_host(host));
         StatusPage { host, ..page.clone() }
@@ -307,7 +322,7 @@ impl Default for RetentionSettings {
 }
 
 impl CorrelatorSettings {
-    /// `group_wait` in ms.
+    /// Returns how long a notification waits to be grouped.
     pub fn group_wait_ms(&self) -> TimeDelta {
         TimeDelta::from_std(self.group_wait.0)
     }
@@ -338,7 +353,7 @@ impl Default for LimitsSettings {
 }
 
 impl Settings {
-    /// The folder of the keys: as set, beside the SQLite file, or the system's default.
+    /// Returns the configured key directory, defaulting to `keys` inside the data directory.
     pub fn keys_dir(&self) -> PathBuf {
         if !self.keys.dir.is_empty() {
             return PathBuf::from(&self.keys.dir);
@@ -346,7 +361,7 @@ impl Settings {
         self.data_dir().join("keys")
     }
 
-    /// The folder of the SQLite file, or the system's default.
+    /// Returns the directory that contains the SQLite file, or `/var/lib/hyperverge` on PostgreSQL.
     pub fn data_dir(&self) -> PathBuf {
         match self.sqlite_file() {
             Some(path) => path.parent().unwrap_or(Path::new(".")).to_owned(),
@@ -354,18 +369,19 @@ impl Settings {
         }
     }
 
-    /// The file of the database. `None` for PostgreSQL.
+    /// Returns the path of the SQLite database, or `None` on PostgreSQL.
     pub fn sqlite_file(&self) -> Option<PathBuf> {
         let rest = self.database.url.expose().strip_prefix("sqlite:")?;
         let path = rest.strip_prefix("//").unwrap_or(rest);
         Some(PathBuf::from(path.split('?').next().unwrap_or(path)))
     }
 
-    /// The link's `host:port`s for enrolment tokens and connected agents.
+    /// Returns the `host:port` addresses advertised in enrolment tokens and to connected agents.
     pub fn advertised(&self) -> Vec<String> {
         if !self.link.advertise.is_empty() {
             return self.link.advertise.clone();
         }
+
         let host = url::Url::parse(&self.server.public_url)
             .ok()
             .and_then(|url| url.host_str().map(str::to_owned))

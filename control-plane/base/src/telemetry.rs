@@ -1,15 +1,15 @@
-//! Logs: structured, one line for each event, to standard error.
+//! Structured logging to standard error, with one line per event.
 //!
-//! Log with the macros of [`hyperverge_logging`], which say what each level means.
-//! Log ids instead of whole structs. Never log secrets or bodies.
+//! Use the macros from [`hyperverge_logging`], which document the meaning of each level. Log IDs
+//! rather than whole structs, and never log secrets or bodies.
 
 use crate::settings::{LogFormat, LogSettings};
 use hyperverge_logging::{Format, Logging, LoggingError};
 
-/// Starts logging. It ends when the returned value is dropped.
+/// Initialises logging, which stays active until the returned guard is dropped.
 ///
 /// # Errors
-/// If the level cannot be parsed, or logging has already started.
+/// Fails if the log level is invalid or logging is already initialised.
 pub fn install(settings: &LogSettings) -> Result<Logging, LoggingError> {
     let format = match settings.format {
         LogFormat::Json => Format::Json,
@@ -18,7 +18,8 @@ pub fn install(settings: &LogSettings) -> Result<Logging, LoggingError> {
     hyperverge_logging::start(&settings.level, format)
 }
 
-/// An error with all its causes, in one line. A cause that the error already shows is not repeated.
+/// Formats an error and its sources on one line, skipping sources that the message already
+/// includes.
 pub fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();

@@ -1,14 +1,14 @@
-//! Changes of a person's standing, with all that follows for what they hold and issued.
+//! Changes a user's access, and updates the credentials that the user holds or has issued.
 //!
-//! | change | sessions | API tokens | invitations, enrolment tokens | reset links |
+//! | Change | Sessions | API tokens | Invitations and enrolment tokens | Reset links |
 //! |---|---|---|---|---|
-//! | [`change_role`] | end | follow the role | end if they exceed it | stay |
-//! | [`change_password`] | others end | stay | stay | end |
-//! | [`suspend`] | end | pause | end | end |
-//! | [`revoke`], [`remove`] | end | end | end | end |
+//! | [`change_role`] | Ended | Follow the new role | Revoked if they exceed the role | Kept |
+//! | [`change_password`] | Others ended | Kept | Kept | Revoked |
+//! | [`suspend`] | Ended | Paused | Revoked | Revoked |
+//! | [`revoke`], [`remove`] | Ended | Revoked | Revoked | Revoked |
 //!
-//! Each request checks its API token against the person (`api_tokens::by_hash`). Lock the
-//! organisation before a change of role or standing, and before anything is issued.
+//! Every request checks its API token against the token's owner (see `api_tokens::by_hash`). Lock
+//! the organisation before changing a user's role or status, and before issuing any credential.
 
 use super::links::{self, INVITATION, Link, RESET};
 use super::tokens::{self, EnrollmentToken};
@@ -20,19 +20,20 @@ use hyperverge_control_core::people::Role;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
-/// What a person issued, by themselves or with one of their API tokens, and what still works.
+/// The still-valid credentials that a user has issued, either directly or through their API tokens.
 #[derive(Debug)]
 pub struct Issued {
     pub invitations: Vec<Link>,
     pub enrollment_tokens: Vec<EnrollmentToken>,
 }
 
-/// Finds the open invitations and enrolment tokens of a person.
+/// Returns the open invitations and enrolment tokens that `user` has issued.
 pub async fn issued(tx: &mut Tx, user: &User) -> Result<Issued, StoreError> {
     let now = tx.now().await?;
     let token_ids = api_tokens::ids_of(tx, user.organisation, user.id).await?;
     let mut makers: BTreeSet<Uuid> = token_ids.into_iter().map(ApiTokenId::as_uuid).collect();
     makers.insert(user.id.as_uuid());
+
     let mut invitations = links::invitations(tx, user.organisation, now).await?;
     invitations.retain(|link| makers.contains(&link.created_by.as_uuid()));
     let mut enrollment_tokens = tokens::open(tx, user.organisation, now).await?;
@@ -40,13 +41,13 @@ pub async fn issued(tx: &mut Tx, user: &User) -> Result<Issued, StoreError> {
     Ok(Issued { invitations, enrollment_tokens })
 }
 
-/// Gives a person another role.
+/// Changes a user's role, revoking any credentials that the new role couldn't issue.
 pub async fn change_role(tx: &mut Tx, user: &User, role: Role) -> Result<(), StoreError> {
     users::change_role(tx, user.organisation, user.id, role).await?;
     end_issued_above(tx, user, Some(role)).await
 }
 
-/// Stores another password. Only the session `kept` goes on.
+/// Sets a new password hash and ends every session except `keep_session`.
 pub async fn change_password(
     tx: &mut Tx,
     user: &User,
@@ -58,7 +59,7 @@ pub async fn change_password(
     end_sessions(tx, user, kept).await
 }
 
-/// Ends the sessions of a person except `kept`, and their reset links.
+/// Ends all of a user's sessions except `keep_session`, and revokes their password reset links.
 pub async fn end_sessions(
     tx: &mut Tx,
     user: &User,
@@ -70,7 +71,8 @@ pub async fn end_sessions(
     links::forget(tx, user.organisation, RESET, &user.email).await.map(drop)
 }
 
-/// Stops a person's access until [`resume`]. Returns whether they had access.
+/// Suspends a user's access until [`resume`] is called. Returns `false` if the user was already
+/// suspended.
 pub async fn suspend(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE users SET suspended_at = $3, generation = generation + 1
         WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL";
@@ -80,32 +82,35 @@ pub async fn suspend(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
     Ok(tx.execute(SQL, params![user.organisation, user.id, now]).await? == 1)
 }
 
-/// Ends a suspension. Returns whether there was one.
+/// Lifts a user's suspension. Returns `false` if the user wasn't suspended.
 pub async fn resume(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE users SET suspended_at = NULL
         WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NOT NULL";
     Ok(tx.execute(SQL, params![user.organisation, user.id]).await? == 1)
 }
 
-/// Like [`suspend`], but the person's API tokens never work again. Returns whether anything ended.
+/// Like [`suspend`], but also permanently revokes the user's API tokens. Returns `true` if anything
+/// changed.
 pub async fn revoke(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
     let now = tx.now().await?;
     let revoked = api_tokens::revoke_of(tx, user.organisation, user.id, now).await?;
     Ok(suspend(tx, user).await? || revoked > 0)
 }
 
-/// Deletes a person.
+/// Revokes a user's access and deletes the account.
 pub async fn remove(tx: &mut Tx, user: &User) -> Result<(), StoreError> {
     revoke(tx, user).await?;
     users::remove(tx, user.organisation, user.id).await
 }
 
-/// Ends what a person with `role`, or with no access, could not issue.
+/// Revokes the credentials issued by `user` that `role` isn't allowed to issue. `None` revokes all
+/// of them.
 async fn end_issued_above(tx: &mut Tx, user: &User, role: Option<Role>) -> Result<(), StoreError> {
     let Issued { invitations, enrollment_tokens } = issued(tx, user).await?;
     for link in invitations.iter().filter(|link| role < Some(link.role.max(Role::Admin))) {
         links::forget(tx, user.organisation, INVITATION, &link.email).await?;
     }
+
     if role < Some(Role::Admin) {
         let now = tx.now().await?;
         for token in enrollment_tokens {

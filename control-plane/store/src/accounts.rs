@@ -1,4 +1,4 @@
-//! How people sign in: what their accounts have, and whether they are suspended.
+//! User accounts: their sign-in methods and suspension status.
 
 use super::users::{self, User};
 use super::{Row, StoreError, Tx};
@@ -6,24 +6,26 @@ use crate::params;
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::time::Timestamp;
 
-/// A person, with the state of their account.
+/// A user and the state of their account.
 #[derive(Debug, Clone)]
 pub struct Account {
     pub user: User,
-    /// An account that the provider created has none.
+    /// Whether the account has a password. Accounts created through SSO don't.
     pub has_password: bool,
-    /// Whether an account from format 2 was invited, or had signed in with a password.
+    /// Whether a legacy (format 2) account was invited or had signed in with a password.
     pub had_password: bool,
     pub has_second_factor: bool,
     pub is_suspended: bool,
-    /// Only accounts from format 2 have it, until they are linked to the provider.
+    /// Deadline for linking to SSO without a verified email address. Only set for legacy (format 2)
+    /// accounts that aren't linked yet.
     pub link_until: Option<Timestamp>,
-    /// When the person last used a session.
+    /// When the user last used a session.
     pub seen_at: Option<Timestamp>,
 }
 
 impl Account {
-    /// Whether the sign-in provider may have created it in format 2, and it is not linked yet.
+    /// Returns `true` if this is an unlinked legacy (format 2) account that may have been created
+    /// through SSO.
     pub fn may_be_of_provider(&self) -> bool {
         self.link_until.is_some() && !self.had_password
     }
@@ -43,13 +45,13 @@ macro_rules! select {
     };
 }
 
-/// The accounts of an organisation, by address.
+/// Returns an organisation's accounts, sorted by email address.
 pub async fn all(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 ORDER BY u.email");
     tx.fetch_all(SQL, params![organisation]).await?.iter().map(read).collect()
 }
 
-/// The account of a person.
+/// Returns a user's account.
 pub async fn get(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),
@@ -58,13 +60,13 @@ pub async fn get(
     tx.fetch_optional(SQL, params![organisation, user]).await?.as_ref().map(read).transpose()
 }
 
-/// The account with this address, in any organisation.
+/// Finds the account with this email address in any organisation.
 pub async fn by_email(tx: &mut Tx, email: &str) -> Result<Option<Account>, StoreError> {
     const SQL: &str = select!("u.email = $1");
     tx.fetch_optional(SQL, params![email]).await?.as_ref().map(read).transpose()
 }
 
-/// How many accounts an organisation has.
+/// Returns the number of accounts in an organisation.
 pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<usize, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS n FROM users WHERE organisation_id = $1";
     let row = tx.fetch_optional(SQL, params![organisation]).await?;
@@ -72,13 +74,14 @@ pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<usize, S
     Ok(usize::try_from(count).unwrap_or(usize::MAX))
 }
 
-/// Notes that an unproven address never links this account again.
+/// Ends the transition period during which an unverified email address can link this account to
+/// SSO.
 pub async fn end_transition(tx: &mut Tx, user: &User) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET link_until = NULL WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![user.organisation, user.id]).await.map(drop)
 }
 
-/// Gives a person another address, which must be free.
+/// Changes a user's email address. The new address must not already be in use.
 pub async fn change_email(tx: &mut Tx, user: &User, email: &str) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET email = $3 WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![user.organisation, user.id, email]).await.map(drop)

@@ -1,4 +1,4 @@
-//! API tokens for programs. The database has only their hashes.
+//! Storage for API tokens. Only a hash of each secret is stored.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -7,11 +7,11 @@ use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
 
-/// How often the use of a token is stored, ms. A write with each request would cost more than the
-/// request.
+/// Minimum interval between updates to a token's last-used time. Writing on every request would
+/// cost more than the request itself.
 const NOTED_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// A token without its secret.
+/// An API token's metadata, excluding the secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApiToken {
     pub id: ApiTokenId,
@@ -19,11 +19,11 @@ pub struct ApiToken {
     pub role: Role,
     /// The first characters of the token.
     pub prefix: String,
-    /// A person, or another token.
+    /// ID of the user or token that created this token.
     pub created_by: UserId,
-    /// The person whose role limits the token.
+    /// The user who owns the token. The token's role is capped at this user's role.
     pub person_id: UserId,
-    /// Their role. `None` if they are suspended or gone.
+    /// The owner's role, or `None` if the owner is suspended or deleted.
     pub person_role: Option<Role>,
     pub created_at: Timestamp,
     pub expires_at: Option<Timestamp>,
@@ -31,7 +31,8 @@ pub struct ApiToken {
 }
 
 impl ApiToken {
-    /// What the token may do. `None` while its person has no access.
+    /// Returns the lower of the token's role and its owner's role, or `None` if the owner has no
+    /// access.
     pub fn present_role(&self) -> Option<Role> {
         self.person_role.map(|role| role.min(self.role))
     }
@@ -62,6 +63,7 @@ pub async fn insert(
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
     let ApiToken { id, name, role, prefix, created_by, created_at, expires_at, .. } = token;
     let role = role.as_str();
+
     let values = params![
         organisation,
         *id,
@@ -77,7 +79,7 @@ pub async fn insert(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The token with this hash and its organisation, unless it has expired.
+/// Looks up an unexpired token by hash, and returns it with its organisation ID.
 pub async fn by_hash(
     tx: &mut Tx,
     token_hash: Vec<u8>,
@@ -88,12 +90,12 @@ pub async fn by_hash(
     row.map(|row| Ok((row.get("organisation_id")?, read(&row)?))).transpose()
 }
 
-/// Whether the last stored use is old enough to store a new one.
+/// Returns `true` if the token's last-used time is stale enough to be updated.
 pub fn is_news(token: &ApiToken, now: Timestamp) -> bool {
     token.used_at.is_none_or(|at| now - at > NOTED_MS)
 }
 
-/// Stores that the token is used.
+/// Sets the token's last-used time to `now`.
 pub async fn used(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -104,13 +106,13 @@ pub async fn used(
     tx.execute(SQL, params![organisation, id, now]).await.map(drop)
 }
 
-/// Every token that is not revoked, the newest first.
+/// Returns all unrevoked tokens, most recent first.
 pub async fn all(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 ORDER BY t.id DESC");
     tx.fetch_all(SQL, params![organisation]).await?.iter().map(read).collect()
 }
 
-/// A token that is not revoked.
+/// Returns the token with the given ID, unless it has been revoked.
 pub async fn get(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -120,7 +122,7 @@ pub async fn get(
     tx.fetch_optional(SQL, params![organisation, id]).await?.as_ref().map(read).transpose()
 }
 
-/// The ids of a person's tokens, with revoked ones.
+/// Returns the IDs of a user's tokens, including revoked tokens.
 pub async fn ids_of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -135,7 +137,9 @@ pub async fn ids_of(
         .collect()
 }
 
-/// Gives a token to another person, with `role`. What it has issued stays with its earlier person.
+/// Transfers a token to another user and sets its role.
+///
+/// Links and enrolment tokens that the token created stay with the previous owner.
 pub async fn hand_over(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -150,13 +154,14 @@ pub async fn hand_over(
     ];
     const SQL: &str =
         "UPDATE api_tokens SET person_id = $3, role = $4 WHERE organisation_id = $1 AND id = $2";
+
     for sql in ISSUED {
         tx.execute(sql, params![organisation, token.id, token.person_id]).await?;
     }
     tx.execute(SQL, params![organisation, token.id, person, role.as_str()]).await.map(drop)
 }
 
-/// Revokes a token. Returns its name, if there was one.
+/// Revokes a token and returns its name, or `None` if it is missing or already revoked.
 pub async fn revoke(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -171,7 +176,7 @@ pub async fn revoke(
         .transpose()
 }
 
-/// Revokes every token of this person, because they may have kept a copy.
+/// Revokes all of a user's tokens, because the user may have kept copies of them.
 pub async fn revoke_of(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,21 +1,22 @@
-//! The transactions of bulk requests, which may take many seconds.
+//! Tracks bulk transactions, which can run for many seconds.
 //!
-//! SQLite has one writer. While such a transaction is that writer, the write of `/ready` must wait.
-//! The database is then busy and not broken, so `/ready` needs to know.
+//! SQLite allows only one writer, so a bulk transaction blocks the test write made by `/ready`.
+//! Tracking these transactions lets `/ready` distinguish a busy database from a broken one.
 
 use super::{Dialect, Store, StoreError, Tx};
 use crate::limits::BULK_TRANSACTIONS;
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
-/// The bulk transactions of this process.
+/// Limits and tracks the bulk transactions in this process.
 #[derive(Debug)]
 pub struct BulkWrites {
     places: Semaphore,
-    /// How many of them are SQLite's writer. Two overlap for a moment when one follows the other.
+    /// Number of bulk transactions holding SQLite's write lock. This can briefly be 2 while the
+    /// lock passes from one transaction to the next.
     writers: watch::Sender<usize>,
 }
 
-/// Marks a transaction as a bulk transaction. Keep it until the transaction ends.
+/// Guard that tracks a bulk transaction. Hold it until the transaction ends.
 #[derive(Debug)]
 pub struct BulkWrite<'a> {
     writers: Option<&'a watch::Sender<usize>>,
@@ -29,9 +30,9 @@ impl Default for BulkWrites {
 }
 
 impl BulkWrites {
-    /// Waits for a place, and begins a transaction.
+    /// Waits for a permit, then starts a transaction.
     pub async fn begin(&self, store: &Store) -> Result<(BulkWrite<'_>, Tx), StoreError> {
-        // Nothing closes the semaphore.
+        // Acquiring cannot fail, because the semaphore is never closed.
         let place = self.places.acquire().await.ok();
         let tx = store.begin().await?;
         let writers = (tx.dialect() == Dialect::Sqlite).then_some(&self.writers);
@@ -41,7 +42,7 @@ impl BulkWrites {
         Ok((BulkWrite { writers, _place: place }, tx))
     }
 
-    /// Returns when a bulk transaction is SQLite's writer.
+    /// Waits until a bulk transaction holds SQLite's write lock.
     pub async fn block_others(&self) {
         self.writers.subscribe().wait_for(|count| *count > 0).await.ok();
     }

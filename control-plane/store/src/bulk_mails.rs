@@ -1,4 +1,5 @@
-//! The budget of mails to subscribers and of reports. It keeps them from using up the mailbox that alerts need.
+//! Rate limits subscriber and report emails, so that they cannot exhaust the sending quota needed
+//! for alerts.
 
 use super::{StoreError, Tx};
 use crate::params;
@@ -8,14 +9,15 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 const MINUTE_MS: TimeDelta = TimeDelta::from_mins(1);
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// Mails in a minute and in 24 hours. `None`: there is no limit.
+/// Maximum number of emails as `(per minute, per 24 hours)`, or `None` for no limit.
 pub type Budget = Option<(u32, u32)>;
 
-/// How many mails may be sent now.
+/// Returns the number of emails that may be sent now.
 pub async fn left(tx: &mut Tx, budget: Budget, now: Timestamp) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT CAST(COALESCE(SUM(mails), 0) AS BIGINT) AS in_day,
             CAST(COALESCE(SUM(CASE WHEN sent_at > $3 THEN mails END), 0) AS BIGINT) AS in_minute
         FROM bulk_mails WHERE organisation_id = $1 AND sent_at > $2";
+
     let Some((per_minute, per_day)) = budget else { return Ok(i64::MAX) };
     let Some(row) = tx
         .fetch_optional(SQL, params![OrganisationId::nil(), now - DAY_MS, now - MINUTE_MS])
@@ -23,11 +25,12 @@ pub async fn left(tx: &mut Tx, budget: Budget, now: Timestamp) -> Result<i64, St
     else {
         return Ok(i64::from(per_minute.min(per_day)));
     };
+
     let (in_minute, in_day) = (row.get::<i64>("in_minute")?, row.get::<i64>("in_day")?);
     Ok((i64::from(per_minute) - in_minute).min(i64::from(per_day) - in_day).max(0))
 }
 
-/// Counts mails that are about to be sent.
+/// Deducts emails that are about to be sent from the budget.
 pub async fn spend(
     tx: &mut Tx,
     budget: Budget,
@@ -37,9 +40,11 @@ pub async fn spend(
     const OLD: &str = "DELETE FROM bulk_mails WHERE organisation_id = $1 AND sent_at <= $2";
     const NEW: &str = "INSERT INTO bulk_mails (organisation_id, sent_at, mails) VALUES ($1, $2, $3)
         ON CONFLICT (organisation_id, sent_at) DO UPDATE SET mails = bulk_mails.mails + excluded.mails";
+
     if budget.is_none() || mails == 0 {
         return Ok(());
     }
+
     tx.execute(OLD, params![OrganisationId::nil(), now - DAY_MS]).await?;
     tx.execute(NEW, params![OrganisationId::nil(), now, mails as i64]).await.map(drop)
 }

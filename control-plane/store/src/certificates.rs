@@ -1,4 +1,5 @@
-//! Monitors whose certificate expires soon, and what their newest checks saw of it.
+//! Tracks monitors whose certificates expire soon, and loads the certificates from their latest
+//! checks.
 
 use super::history::outcome;
 use super::{Row, StoreError, Tx};
@@ -12,12 +13,12 @@ use hyperverge_protocol::wire::Details;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An organisation and one of its monitors.
+/// An `(organisation ID, monitor ID)` pair.
 pub type MonitorKey = (OrganisationId, MonitorId);
-/// By region, as `certificate::Input::seen` has it.
+/// The certificate observed in each region, keyed by region name.
 pub type SeenCertificates = BTreeMap<String, Option<Certificate>>;
 
-/// Begins to watch the monitors of those `results` whose certificate expires soon.
+/// Starts tracking each monitor that has a result with a certificate close to expiry.
 pub async fn watch(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -31,13 +32,14 @@ pub async fn watch(
     if ids.is_empty() {
         return Ok(());
     }
+
     let sql = crate::among!(tx, "INSERT INTO expiring_certificates (organisation_id, monitor_id)
         SELECT organisation_id, id FROM monitors WHERE organisation_id = $1 AND id ", uuids "$2",
         " ORDER BY id ON CONFLICT DO NOTHING");
     tx.execute(sql, params![organisation_id, Vec::from_iter(ids)]).await.map(drop)
 }
 
-/// A page of the watched monitors, after `after`.
+/// Returns up to `limit` tracked monitors, starting after the key `after`.
 pub async fn watched(
     tx: &mut Tx,
     after: MonitorKey,
@@ -49,7 +51,7 @@ pub async fn watched(
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).collect()
 }
 
-/// The warnings that these monitors have had.
+/// Returns the expiry warnings already issued, keyed by monitor ID.
 pub async fn warned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -64,7 +66,7 @@ pub async fn warned(
     tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
 }
 
-/// Stores the warnings of a monitor. Without any, it is not watched any more.
+/// Stores a monitor's expiry warnings, or stops tracking the monitor if `warnings` is `None`.
 pub async fn set_warned(
     tx: &mut Tx,
     (organisation_id, monitor_id): MonitorKey,
@@ -74,12 +76,16 @@ pub async fn set_warned(
         WHERE organisation_id = $1 AND monitor_id = $2";
     const DELETE: &str =
         "DELETE FROM expiring_certificates WHERE organisation_id = $1 AND monitor_id = $2";
+
     let mut values = params![organisation_id, monitor_id];
     values.extend(warned.into_iter().flat_map(|it| params![it.expires_at, it.count]));
     tx.execute(if warned.is_some() { UPDATE } else { DELETE }, values).await.map(drop)
 }
 
-/// What the three newest checks of each region saw. Servers behind one name may differ.
+/// Returns the earliest-expiring certificate from each region's last three checks, keyed by monitor
+/// ID.
+///
+/// Several checks are used because servers behind one host name may present different certificates.
 pub async fn seen(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -95,6 +101,7 @@ pub async fn seen(
                 AND c.due_us >= COALESCE((SELECT n.due_us FROM checks n WHERE n.series = s.id
                     ORDER BY n.due_us DESC LIMIT 1 OFFSET 2), 0)
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");
+
     let mut found: BTreeMap<MonitorId, SeenCertificates> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         let certificate = certificate(row)?;

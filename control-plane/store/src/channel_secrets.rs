@@ -1,5 +1,6 @@
-//! Stores a channel's configuration twice: readable without its secrets, and complete but
-//! encrypted.
+//! Encrypts and decrypts channel configurations.
+//!
+//! A configuration is stored twice: in plain text with its secrets redacted, and encrypted in full.
 
 use super::StoreError;
 use super::channels::Channel;
@@ -9,14 +10,16 @@ use hyperverge_control_core::notification::{ChannelConfig, redact_channel};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// What is encrypted for a channel with named secrets. Another channel has only its configuration.
+/// The encrypted payload for a channel that references named secrets. Other channels encrypt just
+/// their configuration.
 #[derive(Serialize, Deserialize)]
 struct WithValues<T> {
     with_references: T,
     with_values: T,
 }
 
-/// Returns the configuration without secrets and, if it has any, the complete one encrypted.
+/// Returns the redacted configuration and, if it contains secrets, the encrypted full
+/// configuration.
 pub fn conceal(
     keys: &Keys,
     organisation_id: OrganisationId,
@@ -26,7 +29,8 @@ pub fn conceal(
     conceal_filled(keys, (organisation_id, channel_id), config, config)
 }
 
-/// Like [`conceal`]. `filled` is the configuration with the values of its named secrets.
+/// Like [`encrypt_config`], but also encrypts `resolved`, the configuration with its named secrets
+/// substituted.
 pub fn conceal_filled(
     keys: &Keys,
     (organisation_id, channel_id): (OrganisationId, ChannelId),
@@ -34,21 +38,24 @@ pub fn conceal_filled(
     filled: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
     let shown = redact_channel(config);
-    let json = match filled == config {
-        true if shown == *config => return Ok((shown, None)),
-        true => serde_json::to_vec(config),
-        false => serde_json::to_vec(&WithValues { with_references: config, with_values: filled }),
+    let json = if filled != config {
+        serde_json::to_vec(&WithValues { with_references: config, with_values: filled })
+    } else if shown == *config {
+        return Ok((shown, None));
+    } else {
+        serde_json::to_vec(config)
     };
+
     let place = sealed_config_place(organisation_id, channel_id);
     Ok((shown, Some(keys.seal(place.as_bytes(), &json.map_err(unreadable)?))))
 }
 
-/// The configuration with its own secrets, as somebody wrote it.
+/// Returns the configuration as the user wrote it, including inline secrets.
 pub fn whole_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
     open(keys, channel, |both| both.with_references)
 }
 
-/// The configuration with the values of its named secrets too.
+/// Returns the configuration with inline secrets and the values of its named secrets.
 pub fn sent_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
     open(keys, channel, |both| both.with_values)
 }
@@ -65,7 +72,7 @@ fn open(
     ChannelConfig::stored(channel.kind(), json.map_err(unreadable)?).map_err(unreadable)
 }
 
-/// The encryption binds a configuration to its channel.
+/// Returns the encryption context that binds a configuration's ciphertext to its channel.
 pub fn sealed_config_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel-config/{organisation_id}/{channel_id}")
 }

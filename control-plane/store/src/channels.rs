@@ -1,4 +1,4 @@
-//! Channels: where an organisation's notifications go.
+//! Storage for notification channels.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -9,72 +9,75 @@ use hyperverge_control_core::paging::{ChannelTarget, RecipientResolver};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 
-/// A stored channel.
+/// A stored notification channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Channel {
     pub organisation_id: OrganisationId,
     pub id: ChannelId,
     pub name: String,
-    /// The configuration with a marker in place of each secret.
+    /// The configuration, with each secret replaced by a placeholder.
     pub config: ChannelConfig,
-    /// The complete configuration, encrypted; `None` if it has no secrets.
+    /// The encrypted full configuration, or `None` if it contains no secrets.
     pub sealed_config: Option<Vec<u8>>,
-    /// The channel's own title and text.
+    /// Custom templates for the notification title and body.
     pub templates: Templates,
-    /// How often it is reminded of an outage that nobody acknowledges.
+    /// Interval between reminders about an unacknowledged outage.
     pub remind_every: Option<Span>,
-    /// The time zone of the times in its messages; `None` for UTC.
+    /// Time zone used to format timestamps in notifications, or `None` for UTC.
     pub time_zone: Option<String>,
-    /// Encrypted with the wrapping key, bound to organisation and id.
+    /// The channel's secret, encrypted with the wrapping key and bound to the organisation and
+    /// channel IDs.
     pub sealed_secret: Option<Vec<u8>>,
     pub signing: Signing,
-    /// Whether it is notified about monitors that name no channel.
+    /// Whether this channel is used for monitors that don't specify any channels.
     pub is_default: bool,
-    /// Why the channel is disabled, if it is. Its notifications become dead letters.
+    /// Why the channel is disabled, or `None` if it is active. Notifications to a disabled channel
+    /// become dead letters.
     pub disabled: Option<String>,
-    /// When the receiver last stopped accepting notifications, ms; `None` if it accepts them.
+    /// When deliveries started failing, or `None` if the receiver is accepting them.
     pub failing_since: Option<Timestamp>,
-    /// Starts at 1. It is also the ETag.
+    /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
     pub created_at: Timestamp,
 }
 
-/// The Ed25519 keys of a channel that signs. A channel of an older version gets them with its next
-/// rotation.
+/// The Ed25519 keys used to sign a channel's notifications.
+///
+/// Channels created by older releases have no keys until their next rotation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Signing {
-    /// The private key of `v1a` signatures, encrypted.
+    /// The encrypted private key for `v1a` signatures.
     pub sealed_signer: Option<Vec<u8>>,
-    /// The key that verifies them.
+    /// The public key that verifies `v1a` signatures.
     pub public_key: Option<String>,
-    /// All keys before the last rotation, encrypted.
+    /// The encrypted keys that were in use before the last rotation.
     pub sealed_previous: Option<Vec<u8>>,
-    /// The earlier keys also sign until this time, ms.
+    /// Until this time, notifications are also signed with the previous keys.
     pub previous_until: Option<Timestamp>,
 }
 
-/// The reason of a channel that a person disabled.
+/// The reason stored when a user disables a channel.
 pub const DISABLED_BY_HAND: &str = "disabled by hand";
 
 impl Channel {
-    /// Whether somebody expects notifications from this channel.
+    /// Returns `true` unless a user has deliberately disabled the channel.
     pub fn is_wanted(&self) -> bool {
         self.disabled.as_deref() != Some(DISABLED_BY_HAND)
     }
 
-    /// [`Self::remind_every`] in ms.
+    /// Returns the interval between reminders, if they are enabled.
     pub fn remind_every_ms(&self) -> Option<TimeDelta> {
         self.remind_every.map(|every| TimeDelta::from_std(every.0))
     }
 
-    /// The kind of the channel.
     pub fn kind(&self) -> ChannelKind {
         self.config.kind()
     }
 }
 
-/// The organisation's channels with these names, without names that do not exist. Disabled ones are
-/// included, so that missed notifications show as dead letters.
+/// Returns the channels with the given names, ignoring unknown names.
+///
+/// Disabled channels are included, so that their missed notifications appear as dead letters.
 pub async fn by_names(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -87,7 +90,7 @@ pub async fn by_names(
     Ok(channels)
 }
 
-/// The channel with this name.
+/// Looks up a channel by name.
 pub async fn by_name(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -98,14 +101,15 @@ pub async fn by_name(
     row.as_ref().map(read).transpose()
 }
 
-/// Every channel of the organisation, by name.
+/// Returns all of the organisation's channels, ordered by name.
 pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 ORDER BY name LIMIT $2";
     let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::CHANNELS]).await?;
     rows.iter().map(read).collect()
 }
 
-/// The channels for monitors that name none, by name.
+/// Returns the default channels, ordered by name. These are used for monitors that don't specify
+/// any channels.
 pub async fn defaults(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -116,7 +120,7 @@ pub async fn defaults(
     rows.iter().map(read).collect()
 }
 
-/// The channel with this id.
+/// Looks up a channel by ID.
 pub async fn get(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -127,7 +131,7 @@ pub async fn get(
     row.as_ref().map(read).transpose()
 }
 
-/// The channel with this id, locked until the commit.
+/// Looks up a channel by ID and locks it until the transaction ends.
 pub async fn lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -141,9 +145,10 @@ pub async fn lock(
     row.as_ref().map(read).transpose()
 }
 
-/// Locks the channels with these names until the commit, so that nobody deletes them meanwhile.
-/// Returns the indexes of names that do not exist. Looks up at most [`ROUTE_CHANNELS`], because
-/// nothing may name more.
+/// Locks the named channels so that they cannot be deleted before the transaction ends.
+///
+/// Returns the indices of any unknown names. Only the first [`ROUTE_CHANNELS`] names are looked up,
+/// because no resource may reference more.
 pub async fn lock_names(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -152,9 +157,11 @@ pub async fn lock_names(
     const PLAIN: &str = "SELECT id FROM channels WHERE organisation_id = $1 AND name = $2";
     const LOCKING: &str =
         "SELECT id FROM channels WHERE organisation_id = $1 AND name = $2 FOR UPDATE";
-    // Lock in the order of names, so that two transactions cannot deadlock.
+
+    // Lock in name order to avoid deadlocks.
     let mut order: Vec<usize> = (0..names.len().min(ROUTE_CHANNELS)).collect();
     order.sort_by_key(|index| &names[*index]);
+
     let mut missing = Vec::new();
     for index in order {
         let sql = tx.for_update(PLAIN, LOCKING);
@@ -163,11 +170,12 @@ pub async fn lock_names(
             missing.push(index);
         }
     }
+
     missing.sort_unstable();
     Ok(missing)
 }
 
-/// A page of channels in the order of their creation, after the id `after`.
+/// Returns a page of channels in creation order, starting after the ID `after`.
 pub async fn list(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -181,7 +189,7 @@ pub async fn list(
     rows.iter().map(read).collect()
 }
 
-/// How many channels the organisation has.
+/// Returns the number of channels in the organisation.
 pub async fn count(tx: &mut Tx, organisation_id: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS channels FROM channels WHERE organisation_id = $1";
     match tx.fetch_optional(SQL, params![organisation_id]).await? {
@@ -198,6 +206,7 @@ pub async fn insert(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
             revision, created_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,
             $19, $20)";
+
     let mut values = params![channel.organisation_id, channel.id];
     values.extend(written(channel)?);
     values.extend(params![channel.failing_since, channel.revision, channel.created_at]);
@@ -205,8 +214,9 @@ pub async fn insert(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
     super::alerts::marks::all(tx, channel.organisation_id).await
 }
 
-/// Updates a channel if it still has the revision `was`. Returns whether it had. Returns
-/// [`StoreError::Conflict`] if its new name is taken.
+/// Updates a channel. Returns `false` if its stored revision is not `expected_revision`.
+///
+/// Fails with [`StoreError::Conflict`] if the new name is already taken.
 pub async fn update(tx: &mut Tx, channel: &Channel, was: i64) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE channels SET name = $3, kind = $4, open_config = $5,
             sealed_config = $6, sealed_secret = $7, is_default = $8, state = $9,
@@ -214,6 +224,7 @@ pub async fn update(tx: &mut Tx, channel: &Channel, was: i64) -> Result<bool, St
             sealed_previous = $14, previous_until = $15, remind_every = $16, time_zone = $17,
             revision = $18, failing_since = $19
         WHERE organisation_id = $1 AND id = $2 AND revision = $20";
+
     let mut values = params![channel.organisation_id, channel.id];
     values.extend(written(channel)?);
     values.extend(params![channel.revision, channel.failing_since, was]);
@@ -232,7 +243,7 @@ pub async fn delete(
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
 }
 
-/// The channels and routes, at `now`.
+/// Builds a resolver from the organisation's channels and routes, for evaluation at `now`.
 pub async fn recipients(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -250,11 +261,12 @@ pub async fn recipients(
         };
         (one.id, target)
     });
+
     let (channels, routes) = (channels.collect(), super::routes::all(tx, organisation_id).await?);
     Ok(RecipientResolver { channels, routes, at: now })
 }
 
-/// Disables a channel because its receiver is gone.
+/// Disables a channel whose receiver no longer exists.
 pub async fn disable(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -268,8 +280,10 @@ pub async fn disable(
     Ok(())
 }
 
-/// Stores that an attempt was accepted (`None`) or failed (`since`). The first failure's time is
-/// kept.
+/// Updates the channel's health after a delivery attempt.
+///
+/// Pass `None` on success, or the time of the failure. If the channel is already failing, the
+/// original failure time is kept.
 pub async fn note_health(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -294,6 +308,7 @@ fn written(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
     let templates =
         (!templates.is_empty()).then(|| super::json_text("templates", templates)).transpose()?;
     let signing = channel.signing.clone();
+
     Ok(params![
         &channel.name,
         channel.kind().as_str(),
@@ -313,11 +328,12 @@ fn written(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
     ])
 }
 
-/// Reads a row of `channels`.
+/// Parses a row of the `channels` table.
 pub(super) fn read(row: &Row) -> Result<Channel, StoreError> {
     let state: String = row.get("state")?;
     let reason: Option<String> = row.get("state_reason")?;
     let remind_every: Option<TimeDelta> = row.get("remind_every")?;
+
     Ok(from_row!(row => Channel {
         get: organisation_id, id, name, sealed_config, sealed_secret, is_default, failing_since,
             time_zone, revision, created_at;

@@ -1,4 +1,4 @@
-//! Reads the data of a chart.
+//! Loads the data for response time charts.
 
 use super::results::{self, Direction, NewResult, old};
 use super::series::{self, Series};
@@ -9,13 +9,14 @@ use hyperverge_control_core::series::{Chart, ChartPoint, DAY_US, QUARTERS, Step,
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::ops::Range;
 
-/// Charts with steps of at least this length use summaries, µs.
+/// Minimum step, in microseconds, at which charts read summaries instead of individual checks.
 pub const SUMMARISED_FROM_US: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS as i64);
-/// How many results of an older version, which are not yet converted, one chart reads.
+/// Maximum number of unmigrated legacy results to read per chart.
 const OLD_RESULTS: usize = 50_000;
 
-/// A chart of `points` steps from `from_us` on. Steps of a quarter of a day or more must start with
-/// such a quarter.
+/// Loads a chart with `point_count` points, starting at `from_us`.
+///
+/// If the step is six hours or longer, it must be aligned to a six-hour boundary.
 pub async fn chart(
     tx: &mut Tx,
     series: &Series,
@@ -34,7 +35,8 @@ pub async fn chart(
     Ok(chart)
 }
 
-/// All of `range` (ms) as one point. Whole quarters of days are read from their summaries.
+/// Aggregates all checks in `range` into a single point. Complete six-hour periods are read from
+/// summaries.
 pub async fn totals(
     tx: &mut Tx,
     series: &Series,
@@ -43,12 +45,14 @@ pub async fn totals(
 ) -> Result<ChartPoint, StoreError> {
     const QUARTER: Micros = SUMMARISED_FROM_US;
     let floor = |us: TimestampMicros| us.floor(QUARTER);
+
     let from = range.start.max(Timestamp::UNIX_EPOCH).to_micros();
-    // Nothing is stored after now, so the present quarter counts as a whole.
+    // There are no results after `now`, so the current six-hour period can be treated as complete.
     let until =
         if range.end < now { range.end.to_micros() } else { floor(now.to_micros()) + QUARTER };
     let first = floor(from + QUARTER - Micros::MICROSECOND).min(until);
     let last = floor(until).max(first);
+
     let mut chart = Chart::new(from, until - from, 1);
     add_segments(tx, series, &mut chart, &(from..first)).await?;
     add_summaries(tx, series, &mut chart, &(first..last)).await?;
@@ -58,7 +62,8 @@ pub async fn totals(
     Ok(chart.points().pop().unwrap_or_default())
 }
 
-/// How many scheduled checks of a monitor succeeded or failed within `range`, and how many failed.
+/// Counts a monitor's scheduled checks in `range` as `(total, failed)`. The total includes only
+/// checks that succeeded or failed.
 pub async fn counts(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -73,7 +78,7 @@ pub async fn counts(
     Ok((all, failed))
 }
 
-/// The median durations of a monitor in each half hour of the last 24 hours, µs.
+/// A monitor's median response time, in microseconds, for each half hour of the last 24 hours.
 #[derive(Debug, Default)]
 pub struct LastDay {
     pub all_regions: Vec<Option<Micros>>,
@@ -91,6 +96,7 @@ pub async fn last_day(
     let from_us = until_us - DAY_US;
     let empty = || Chart::new(from_us, HALF_HOUR_US, 48);
     let medians = |chart: Chart| chart.points().into_iter().map(|point| point.p50).collect();
+
     let (mut all, mut each_region) = (empty(), Vec::new());
     for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
         let mut own = empty();
@@ -109,6 +115,7 @@ pub async fn last_day(
         }
         each_region.push(medians(own));
     }
+
     Ok(LastDay { all_regions: medians(all), each_region })
 }
 
@@ -151,7 +158,7 @@ async fn add_segments(
     Ok(())
 }
 
-/// Adds checks that are not packed yet.
+/// Adds the checks that have not yet been compacted into segments.
 async fn add_rows(
     tx: &mut Tx,
     series: &Series,

@@ -1,23 +1,23 @@
-//! People's comments on an incident.
+//! Storage for user comments on incidents.
 //!
-//! A comment is also an event of the incident's timeline, which gives it its number.
+//! Each comment is also an event in the incident's timeline, and shares that event's number.
 
 use super::{Row, StoreError, Tx, incidents};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
 use hyperverge_control_core::time::Timestamp;
 
-/// A comment.
+/// A user's comment on an incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Comment {
-    /// The number of its event in the timeline.
+    /// The comment's event number in the incident timeline.
     pub number: i64,
     pub author_id: UserId,
     pub text: String,
     pub created_at: Timestamp,
 }
 
-/// Stores a comment and its event; `None` if there is no such incident.
+/// Stores a comment and its timeline event. Returns `None` if the incident does not exist.
 pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -31,9 +31,11 @@ pub async fn insert(
     const COMMENT: &str = "INSERT INTO incident_comments
             (organisation_id, incident_id, number, author_id, text, created_at)
         VALUES ($1, $2, $3, $4, $5, $6)";
+
     let numbered = tx.fetch_optional(NUMBER, params![organisation_id, incident_id]).await?;
     let Some(row) = numbered else { return Ok(None) };
     let number: i64 = row.get("last_event")?;
+
     let said = ("comment", text);
     incidents::insert_event_of(tx, organisation_id, incident_id, author_id, said, now).await?;
     let values = params![organisation_id, incident_id, number, author_id, text, now];
@@ -41,7 +43,7 @@ pub async fn insert(
     Ok(Some(Comment { number, author_id, text: text.to_owned(), created_at: now }))
 }
 
-/// A page of an incident's comments in order, after the event `after`.
+/// Returns a page of an incident's comments, oldest first, starting after event number `after`.
 pub async fn page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -55,7 +57,7 @@ pub async fn page(
     rows.iter().map(read).collect()
 }
 
-/// How many comments an incident has.
+/// Returns the number of comments on an incident.
 pub async fn count(
     tx: &mut Tx,
     organisation_id: OrganisationId,

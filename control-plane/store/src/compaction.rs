@@ -1,6 +1,7 @@
-//! Moves older checks of a series from rows into the segments of their days. Reading and packing
-//! come first and lock nothing, writing comes second. Only one process may do this at a time, which
-//! the caller ensures.
+//! Compacts older check rows into one segment per series and day.
+//!
+//! Compaction has two phases: checks are first read and packed without taking locks, then written.
+//! The caller must ensure that only one process compacts at a time.
 
 use super::latency::bands;
 use super::results::{self, Direction, NewResult, Origin, old, recent};
@@ -14,20 +15,19 @@ use hyperverge_control_core::series::{DAY_US, StoredCheck, day_of};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::collections::BTreeMap;
 
-/// Packed checks of a series that are not yet written.
+/// Checks from one series that have been packed but not yet written.
 #[derive(Debug)]
 pub struct PackedChecks {
     series: i64,
-    /// When the first and the last of them were due, µs.
+    /// Due times of the first and last check, in microseconds.
     range: Option<(TimestampMicros, TimestampMicros)>,
-    /// How many there are.
     pub checks: usize,
-    /// Whether more checks are old enough.
+    /// Whether the series has more checks that are old enough to compact.
     pub has_more: bool,
     days: Vec<PackedDay>,
 }
 
-/// Series that were last compacted before `before`, the longest ago first.
+/// Returns the series last compacted before `before`, least recently compacted first.
 pub async fn due(tx: &mut Tx, before: Timestamp, most: i64) -> Result<Vec<Series>, StoreError> {
     const SQL: &str = "SELECT id, organisation_id, monitor_id, region_id FROM series
         WHERE compacted_at < $1 ORDER BY compacted_at LIMIT $2";
@@ -45,8 +45,9 @@ pub async fn due(tx: &mut Tx, before: Timestamp, most: i64) -> Result<Vec<Series
         .collect()
 }
 
-/// Packs the first `most` checks of a series that were due before `before_us`. The newest regular
-/// check of the series, and everything after it, stays a row.
+/// Packs up to `limit` of the oldest checks that were due before `before_us`.
+///
+/// The latest scheduled check, and any checks after it, are left uncompacted.
 pub async fn pack(
     tx: &mut Tx,
     series: &Series,
@@ -55,18 +56,21 @@ pub async fn pack(
 ) -> Result<PackedChecks, StoreError> {
     const NEWEST: &str = "SELECT due_us FROM checks WHERE series = $1 AND burst_index = 0
         ORDER BY due_us DESC LIMIT 1";
+
     let newest = tx.fetch_optional(NEWEST, params![series.id]).await?;
     let newest: TimestampMicros =
         newest.map_or(Ok(TimestampMicros::UNIX_EPOCH), |row| row.get("due_us"))?;
     let range = DATED_FROM_US..=before_us.min(newest) - Micros::MICROSECOND;
     let mut checks = recent(tx, series, &range, Direction::OldestFirst, most).await?;
+
     let has_more = checks.len() >= most;
     if let Some(last) = checks.last().filter(|_| has_more).map(|last| last.row.due_us) {
-        // More checks may be due at the same time as the last one. Leave them for the next round,
-        // if others are left.
+        // The limit may have split a group of checks with the same due time. Leave that group for
+        // the next batch, unless this batch contains nothing else.
         let whole = checks.partition_point(|check| check.row.due_us < last);
         checks.truncate(if whole > 0 { whole } else { checks.len() });
     }
+
     let ends = checks.first().zip(checks.last());
     Ok(PackedChecks {
         series: series.id,
@@ -77,7 +81,7 @@ pub async fn pack(
     })
 }
 
-/// The days of these checks, together with their stored checks.
+/// Groups checks by day and merges each group with that day's stored segment.
 async fn merged(
     tx: &mut Tx,
     series: i64,
@@ -87,6 +91,7 @@ async fn merged(
     for check in checks {
         days.entry(day_of(check.row.due_us)).or_default().push(check);
     }
+
     let mut packed = Vec::new();
     for (day, checks) in days {
         let mut content = segments::get(tx, series, day).await?.unwrap_or_default();
@@ -96,18 +101,21 @@ async fn merged(
     Ok(packed)
 }
 
-/// Writes packed checks and deletes their rows. Returns [`StoreError::Conflict`] if a late check
-/// arrived meanwhile.
+/// Writes packed checks and deletes the original rows.
+///
+/// Returns [`StoreError::Conflict`] if a late result has arrived since the checks were packed.
 pub async fn write(tx: &mut Tx, packed: PackedChecks, now: Timestamp) -> Result<(), StoreError> {
     const DELETE: &str = "DELETE FROM checks
         WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index >= 0";
     const DONE: &str = "UPDATE series SET compacted_at = $2 WHERE id = $1";
+
     if let Some((first, last)) = packed.range {
         let deleted = tx.execute(DELETE, params![packed.series, first, last]).await?;
         if deleted != packed.checks as u64 {
             return Err(StoreError::Conflict);
         }
     }
+
     for day in packed.days {
         segments::put(tx, packed.series, day).await?;
     }
@@ -117,7 +125,8 @@ pub async fn write(tx: &mut Tx, packed: PackedChecks, now: Timestamp) -> Result<
     Ok(())
 }
 
-/// Deletes results and summaries that are older than these times. Returns how many results.
+/// Deletes results and summaries older than the given cutoffs, and returns the number of results
+/// deleted.
 pub async fn forget(
     tx: &mut Tx,
     series: &Series,
@@ -139,6 +148,7 @@ pub async fn forget(
             AND a.monitor_id = $3 AND a.region_id = $4)
         AND NOT EXISTS (SELECT 1 FROM checks c WHERE c.series = $1)
         AND NOT EXISTS (SELECT 1 FROM summaries s WHERE s.series = $1)";
+
     let day = day_of(results_before.to_micros());
     let rows = tx.fetch_all(SEGMENTS, params![series.id, day]).await?;
     let mut forgotten = 0;
@@ -147,10 +157,12 @@ pub async fn forget(
     }
     let values = params![series.id, day * DAY_US, results_before];
     forgotten += tx.execute(ROWS, values).await?;
+
     let day = day_of(summaries_before.to_micros());
     tx.execute(SUMMARIES, params![series.id, day]).await?;
     let (organisation_id, monitor_id) = (series.organisation_id, series.monitor_id);
     tx.execute(VERDICTS, params![organisation_id, monitor_id, summaries_before]).await?;
+
     let values = params![series.id, organisation_id, monitor_id, series.region_id];
     if tx.execute(SERIES, values).await? > 0 {
         bands::forget(tx, series.id).await?;
@@ -158,10 +170,10 @@ pub async fn forget(
     Ok(forgotten)
 }
 
-/// Packed results of an older version that are not yet written.
+/// Results from the legacy table that have been packed but not yet written.
 #[derive(Debug)]
 pub struct PackedOld {
-    /// Organisation, monitor and region.
+    /// The organisation, monitor and region IDs, in that order.
     pub place: (OrganisationId, MonitorId, RegionId),
     series: i64,
     last: (i64, i64),
@@ -170,18 +182,20 @@ pub struct PackedOld {
     days: Vec<PackedDay>,
 }
 
-/// Packs up to `most` results of an older version; `None` if there are none.
+/// Packs up to `limit` results from the legacy table. Returns `None` if the table is empty.
 pub async fn pack_old(tx: &mut Tx, most: i64) -> Result<Option<PackedOld>, StoreError> {
     let Some(place) = old::next(tx).await? else { return Ok(None) };
     let mut found = old::first(tx, place, most).await?;
     let slot = |check: &StoredCheck| (check.row.revision, check.row.slot);
     let Some(mut last) = found.last().map(slot) else { return Ok(None) };
-    // The last slot may be incomplete, so leave it for the next round.
+
+    // The last slot may be incomplete, so leave it for the next batch.
     let whole = found.partition_point(|check| slot(check) < last);
     if found.len() as i64 >= most && whole > 0 {
         found.truncate(whole);
         last = slot(&found[whole - 1]);
     }
+
     let (organisation_id, monitor_id, region_id) = place;
     let series = series::find(tx, organisation_id, monitor_id, region_id).await?;
     let results = found.len() as u64;
@@ -190,12 +204,13 @@ pub async fn pack_old(tx: &mut Tx, most: i64) -> Result<Option<PackedOld>, Store
     Ok(Some(PackedOld { place, series: series.unwrap_or(-1), last, results, undated, days }))
 }
 
-/// Writes packed results and deletes them from the older version's table.
+/// Writes packed results and deletes them from the legacy table.
 pub async fn write_old(tx: &mut Tx, packed: PackedOld) -> Result<(), StoreError> {
     let (organisation_id, monitor_id, region_id) = packed.place;
     if old::remove(tx, packed.place, packed.last).await? != packed.results {
         return Err(StoreError::Conflict);
     }
+
     for check in packed.undated {
         let origin = Origin {
             organisation_id,
@@ -208,6 +223,7 @@ pub async fn write_old(tx: &mut Tx, packed: PackedOld) -> Result<(), StoreError>
         let row = NewResult { burst_index: 0, ..check.row };
         results::insert(tx, &origin, &[row]).await?;
     }
+
     let series = match packed.series {
         -1 => series::find_or_add(tx, organisation_id, monitor_id, region_id).await?,
         known => known,

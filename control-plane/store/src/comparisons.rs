@@ -1,4 +1,4 @@
-//! Monitors whose regions must see the same, and the differences that were found.
+//! Tracks monitors whose responses must match across regions, and any differences found.
 
 use super::results::{Direction, recent, span};
 use super::series::Series;
@@ -16,7 +16,7 @@ use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::BTreeMap;
 
-/// Starts or stops comparing what a monitor's regions see.
+/// Enables or disables cross-region comparison for a monitor.
 pub async fn expect(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -29,7 +29,7 @@ pub async fn expect(
     tx.execute(sql, params![organisation_id, monitor_id]).await.map(drop)
 }
 
-/// Monitors to compare by `now`.
+/// Returns the monitors that are due for comparison at `now`.
 pub async fn due(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -42,7 +42,7 @@ pub async fn due(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// Known differences, by monitor.
+/// Returns the stored differences between regions, keyed by monitor ID.
 pub async fn differences(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -57,7 +57,7 @@ pub async fn differences(
     rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("difference")?))).collect()
 }
 
-/// Stores when to compare a monitor next.
+/// Schedules the monitor's next comparison.
 pub async fn look_at(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -69,7 +69,7 @@ pub async fn look_at(
     tx.execute(SQL, params![organisation_id, monitor_id, at]).await.map(drop)
 }
 
-/// Stores the difference, or that there is none.
+/// Stores the difference between a monitor's regions, or clears it if `None`.
 pub async fn set(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -82,18 +82,18 @@ pub async fn set(
     tx.execute(SQL, params![organisation_id, monitor_id, difference]).await.map(drop)
 }
 
-/// Which checks of a monitor are compared.
+/// Selects which of a monitor's checks are compared.
 #[derive(Debug, Clone, Copy)]
 pub struct Compared {
     pub revision: i64,
     pub aspect: Aspect,
     /// Compare only every `step`-th slot.
     pub step: i64,
-    /// Only checks due since then, ms.
+    /// Checks that were due before this time are ignored.
     pub since: Timestamp,
 }
 
-/// What the newest successful checks of a region saw, the oldest first.
+/// Returns the values observed by a region's latest successful checks, oldest first.
 pub async fn readings(
     tx: &mut Tx,
     series: &Series,
@@ -102,10 +102,12 @@ pub async fn readings(
 ) -> Result<Vec<Reading>, StoreError> {
     let range = compared.since.to_micros()..=TimestampMicros::MAX;
     let step = usize::try_from(compared.step).unwrap_or(1);
-    // Some checks may have failed, or are confirmation checks.
+
+    // Fetch extra rows, because failed checks and confirmation checks are filtered out.
     let most = CHECKS.saturating_mul(step).saturating_add(CHECKS);
     let newest = recent(tx, series, &range, Direction::NewestFirst, most).await?;
     let mut readings = compared.readings(newest);
+
     let hour = TimeDelta::from_std(COMPACTED_AFTER);
     if readings.len() < CHECKS && compared.since < now - hour {
         let all = span(tx, series, range, Direction::NewestFirst, most).await?;
@@ -124,6 +126,7 @@ impl Compared {
                 && is_well(row.outcome)
                 && row.slot % self.step == 0
         };
+
         let rows = checks.into_iter().map(|check| check.row).filter(is_compared);
         let mut readings: Vec<Reading> = rows
             .filter_map(|row| {
@@ -131,6 +134,7 @@ impl Compared {
                 reading(self.aspect, row.started_us.to_millis(), &Details::from_wire(&details))
             })
             .collect();
+
         readings.sort_by_key(|reading| reading.at);
         readings.drain(..readings.len().saturating_sub(CHECKS));
         readings

@@ -1,4 +1,5 @@
-//! Tables of resources that are a name and a specification: objectives and report schedules.
+//! Generic storage for resources that consist of a name and a specification: SLOs and report
+//! schedules.
 
 use super::{Column, Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::{from_row, params};
@@ -9,18 +10,18 @@ use hyperverge_control_core::time::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// A specification with its table.
+/// A specification type that is stored in its own table.
 pub trait Spec: Serialize + DeserializeOwned + Clone + PartialEq + Send + Sync + 'static {
     type Id: Id + Column;
 
     const TABLE: &'static Table<Definition<Self>>;
-    /// Deletes the row with the id `$2`.
+    /// SQL that deletes the row with ID `$2`.
     const DELETE: &'static str;
-    /// Finds the rows whose specification is like `$2`.
+    /// SQL that selects the rows whose specification matches the `LIKE` pattern `$2`.
     const LIKE: &'static str;
 
     fn name(&self) -> &str;
-    /// The monitors that it names.
+    /// Returns the names of the monitors that the specification references.
     fn monitors_mut(&mut self) -> &mut Vec<String>;
 }
 
@@ -88,13 +89,14 @@ stored_in!(ScheduleSpec, ReportScheduleId, "report_schedules");
 pub struct Definition<S: Spec> {
     pub id: S::Id,
     pub spec: S,
-    /// Starts at 1. It is also the ETag.
+    /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
 }
 
-/// The rows that may have this name of a monitor or channel in them, or without a name, all rows.
+/// Returns the definitions that may reference the monitor or channel `name`, or all definitions if
+/// `name` is `None`.
 pub async fn find<S: Spec>(
     tx: &mut Tx,
     organisation: OrganisationId,

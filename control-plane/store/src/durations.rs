@@ -1,4 +1,4 @@
-//! Reads the durations of checks: one by one for objectives, and as histograms for reports.
+//! Loads response times, individually for SLOs and as histograms for reports.
 
 use super::segments::unreadable;
 use super::{StoreError, Tx, gather, gathered, rows_text};
@@ -10,7 +10,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::ops::Range;
 
-/// The scheduled checks of a series that were due within `range` (ms), in order.
+/// Returns the timings of a series' scheduled checks in `range`, ordered by due time.
 pub async fn timings(
     tx: &mut Tx,
     series: i64,
@@ -27,7 +27,7 @@ pub async fn timings(
     Ok(found)
 }
 
-/// A histogram for each series with its range (ms), in the same order.
+/// Returns one response time histogram for each `(series ID, time range)` query, in the same order.
 pub async fn histograms(
     tx: &mut Tx,
     wanted: &[(i64, Range<Timestamp>)],
@@ -35,6 +35,7 @@ pub async fn histograms(
     let with_rows = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
         "SELECT l.place FROM listed l WHERE (SELECT MIN(c.due_us) FROM checks c
             WHERE c.series = l.series AND c.due_us >= l.from_us) < l.until_us");
+
     let mut all = Vec::new();
     for some in wanted.chunks(SUMMARISED_SERIES) {
         let listed = rows_text(some.iter().enumerate().map(|(place, (series, range))| {
@@ -57,7 +58,8 @@ async fn packed(
     wanted: &[(i64, Range<Timestamp>)],
     listed: &str,
 ) -> Result<Vec<Histogram>, StoreError> {
-    // A day needs its segment if the range begins or ends within one of its quarters.
+    // Summaries have six-hour resolution, so also load a day's segment if the range starts or ends
+    // between two six-hour boundaries.
     let sql = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
         "SELECT l.place, s.day, s.body AS summary,
             CASE WHEN (s.day = l.from_us / 86400000000 AND l.from_us % 21600000000 > 0)
@@ -66,6 +68,7 @@ async fn packed(
         FROM listed l CROSS JOIN summaries s WHERE s.series = l.series
             AND s.day BETWEEN l.from_us / 86400000000 AND (l.until_us - 1) / 86400000000");
     let rows = tx.fetch_all(sql, params![listed]).await?;
+
     let mut ranges =
         Vec::from_iter(wanted.iter().map(|(_, range)| PackedRange::new(range.clone())));
     let unpack = move || {
@@ -77,6 +80,7 @@ async fn packed(
         }
         Ok(ranges.into_iter().map(|range| range.checks).collect())
     };
+
     let unpacked = tokio::task::spawn_blocking(unpack).await;
     unpacked.map_err(|error| StoreError::Column { column: "body", source: Box::new(error) })?
 }

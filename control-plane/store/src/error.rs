@@ -1,6 +1,7 @@
-//! Errors of the database, as far as callers must tell them apart.
+//! Database errors, classified by how callers should handle them.
 
-/// A failed operation. `Display` leaves the driver's message to the source chain.
+/// An error from a database operation. The driver's message is available from the source chain
+/// rather than from `Display`.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     #[error("database url must begin with sqlite:// or postgres://")]
@@ -15,23 +16,24 @@ pub enum StoreError {
     Older(String),
     #[error("the database is an unfinished copy; run `migrate-to` again")]
     UnfinishedCopy,
-    /// A unique key is taken. The caller knows which one from its statement.
+    /// A unique constraint was violated. Callers can infer the constraint from the statement they
+    /// ran.
     #[error("a row with this key exists")]
     Conflict,
-    /// Two transactions conflicted. The caller may run the whole transaction again.
+    /// Two transactions conflicted. The caller may retry the whole transaction.
     #[error("the transaction conflicted with another and can be retried")]
     Busy(#[source] sqlx::Error),
-    /// The disk is full, or the server does not answer. Nothing was stored, and a later attempt may
+    /// The disk is full or the server is unreachable. Nothing was stored, and a later retry may
     /// succeed.
     #[error("the database is not available")]
     Unavailable(#[source] sqlx::Error),
-    /// No PostgreSQL server accepts writes. The text names each with its cause.
+    /// No PostgreSQL server accepts writes. The message lists each server and its error.
     #[error("the database is not available: {0}")]
     NoServer(String),
-    /// Every PostgreSQL server has refused the first login, so waiting does not help.
+    /// Every PostgreSQL server rejected the initial login, so retrying will not help.
     #[error("the database is not available: {0}")]
     Refused(String),
-    /// PostgreSQL stores every character but this one.
+    /// A string contains a NUL character, which PostgreSQL cannot store.
     #[error("a text contains the character U+0000")]
     Nul,
     #[error("the database failed")]
@@ -45,12 +47,13 @@ pub enum StoreError {
 }
 
 impl StoreError {
-    /// Whether running the whole transaction again may help.
+    /// Returns `true` if retrying the whole transaction may succeed.
     pub fn is_transient(&self) -> bool {
         matches!(self, Self::Busy(_))
     }
 
-    /// Whether the database is away, so that only waiting helps.
+    /// Returns `true` if the database is unavailable, in which case the caller should wait before
+    /// retrying.
     pub fn is_unavailable(&self) -> bool {
         matches!(self, Self::Unavailable(_) | Self::NoServer(_))
     }
@@ -70,24 +73,27 @@ impl From<sqlx::Error> for StoreError {
             );
             return if away { Self::Unavailable(error) } else { Self::Database(error) };
         };
+
         if database.is_unique_violation() {
             return Self::Conflict;
         }
+
         let code = database.code().unwrap_or_default();
         match code.parse::<i32>() {
-            // SQLite has numbers. The low byte is the kind of error.
+            // SQLite error codes are numeric, with the primary result code in the low byte.
             Ok(number) if code.len() < 5 => match number & 0xff {
                 SQLITE_BUSY | SQLITE_LOCKED => Self::Busy(error),
                 SQLITE_NOMEM | SQLITE_READONLY | SQLITE_IOERR | SQLITE_FULL | SQLITE_CANTOPEN
                 | SQLITE_PROTOCOL => Self::Unavailable(error),
                 _ => Self::Database(error),
             },
-            // PostgreSQL has five characters. The first two are the class.
+            // PostgreSQL uses five-character SQLSTATE codes, whose first two characters are the
+            // error class.
             _ => match (&*code, code.get(..2).unwrap_or_default()) {
                 ("40001" | "40P01" | "55P03", _) => Self::Busy(error),
                 ("22021", _) => Self::Nul,
-                // Statement took too long; read-only server; connection lost; no disk, memory or
-                // connections; shut down; I/O error.
+                // These codes cover statement timeouts, read-only servers, lost connections,
+                // exhausted resources (disk, memory or connections), shutdowns and I/O errors.
                 ("57014" | "25006" | "25P03" | "57P01" | "57P02" | "57P03" | "57P05", _)
                 | (_, "08" | "53" | "58") => Self::Unavailable(error),
                 _ => Self::Database(error),

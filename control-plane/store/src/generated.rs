@@ -1,4 +1,4 @@
-//! Writes what only a generated past needs: rows that are dated before their creation.
+//! Writes backdated rows. Used only to generate synthetic history.
 
 use super::results::{self, Origin};
 use super::{StoreError, Tx};
@@ -8,14 +8,14 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::time::Timestamp;
 
-/// Whether any organisation has a result, or a report of a job.
+/// Returns `true` if any organisation has a check result or a heartbeat ping.
 pub async fn has_results(tx: &mut Tx) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n WHERE EXISTS (SELECT 1 FROM series)
         OR EXISTS (SELECT 1 FROM results) OR EXISTS (SELECT 1 FROM heartbeat_reports)";
     Ok(tx.fetch_optional(SQL, params![]).await?.is_some())
 }
 
-/// Stores that the regions which have had an agent have had it since `start`.
+/// Backdates every region that has had an agent, as if its first agent had joined at `start`.
 pub async fn backdate_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -26,7 +26,7 @@ pub async fn backdate_regions(
     tx.execute(SQL, params![organisation_id, start]).await.map(drop)
 }
 
-/// Stores that a revision of a monitor was made at `at`. Call it for the oldest revision first.
+/// Backdates a monitor revision to `created_at`. Revisions must be backdated oldest first.
 pub async fn backdate_revision(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -42,7 +42,7 @@ pub async fn backdate_revision(
     tx.execute(REVISION, params![organisation_id, monitor_id, revision, at]).await.map(drop)
 }
 
-/// Stores the ended assignment of a period.
+/// Inserts an already-ended assignment that covers `period`.
 pub async fn add_assignment(
     tx: &mut Tx,
     origin: &Origin,
@@ -52,6 +52,7 @@ pub async fn add_assignment(
     const SQL: &str = "INSERT INTO assignments (organisation_id, monitor_id, region_id, agent_id,
             revision, first_slot, last_slot, anchor_ms, interval_ms, assigned_at, ended_at, able_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)";
+
     let slots = period.slots_within(&period.range);
     let values = params![
         origin.organisation_id,
@@ -70,7 +71,7 @@ pub async fn add_assignment(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Stores the rows of a series that has no others. Each one has arrived when it ended.
+/// Inserts results into an empty series, as if each had arrived as soon as its check finished.
 pub async fn add_rows(
     tx: &mut Tx,
     origin: &Origin,

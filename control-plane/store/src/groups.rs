@@ -1,8 +1,9 @@
-//! Groups: incidents with one cause, which share one notification.
+//! Storage for incident groups. Incidents with a common cause are grouped so that they share one
+//! notification.
 //!
-//! The deliveries of a group are those of its lead incident. So an incident leads at most two
-//! groups: one of low priority and one with a quorum. Members are the incidents that name the
-//! group.
+//! A group's deliveries are stored under its lead incident. An incident can therefore lead at most
+//! two groups: one low-priority group and one that has reached quorum. Membership is recorded in
+//! each incident's `group_id`.
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::limits::NOTES_AT_ONCE;
@@ -15,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use hyperverge_control_core::paging::StoredGroup;
 
-/// The open groups, those with the newest members first.
+/// Returns the open groups, ordered by the start time of their latest incident, most recent first.
 pub async fn open(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -27,7 +28,8 @@ pub async fn open(
     tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(read).collect()
 }
 
-/// The open groups whose members are all resolved. Those that are only listed do not count.
+/// Returns the open groups whose incidents have all resolved, ignoring members whose notification
+/// was suppressed.
 pub async fn over(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -41,7 +43,9 @@ pub async fn over(
     tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(read).collect()
 }
 
-/// The monitors whose incidents lead the groups of these incidents. Messages add events to the leads.
+/// Returns the monitors whose incidents lead the given incidents' groups.
+///
+/// These are needed because a group notification adds events to the lead incident.
 pub async fn leads(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -58,7 +62,7 @@ pub async fn leads(
     Ok(ids.into_iter().flatten().collect())
 }
 
-/// The group with this id.
+/// Looks up a group by ID.
 pub async fn get(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -68,7 +72,7 @@ pub async fn get(
     tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(read).transpose()
 }
 
-/// The group that the incident leads.
+/// Returns the group whose lead incident is `lead_id`.
 pub async fn led_by(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -79,7 +83,7 @@ pub async fn led_by(
     tx.fetch_optional(SQL, params![organisation_id, lead]).await?.as_ref().map(read).transpose()
 }
 
-/// The groups that these incidents lead.
+/// Returns the groups whose lead incident is in `lead_ids`.
 pub async fn all_led_by(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -90,7 +94,7 @@ pub async fn all_led_by(
     tx.fetch_as(sql, params![organisation_id, leads], read).await
 }
 
-/// The groups with these ids.
+/// Returns the groups with the given IDs.
 pub async fn some(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -101,8 +105,9 @@ pub async fn some(
     tx.fetch_all(sql, params![organisation_id, ids]).await?.iter().map(read).collect()
 }
 
-/// A page of groups, the newest first, before the id `before`. `open` selects open or resolved
-/// ones.
+/// Returns a page of groups with an ID lower than `before`, most recent first.
+///
+/// Set `is_open` to return only open or only resolved groups.
 pub async fn page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -118,17 +123,17 @@ pub async fn page(
     tx.fetch_all(SQL, values).await?.iter().map(read).collect()
 }
 
-/// How many members a group has.
+/// Incident counts for a group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Size {
     pub members: u32,
-    /// The members that are not resolved.
+    /// Number of unresolved incidents.
     pub failing: u32,
-    /// Those of them that are announced outages.
+    /// Number of unresolved incidents that have been announced as outages.
     pub outages: u32,
 }
 
-/// The sizes of these groups.
+/// Returns the incident counts of the given groups, keyed by group ID.
 pub async fn sizes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -141,6 +146,7 @@ pub async fn sizes(
     let count = |row: &Row, column| -> Result<u32, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
     };
+
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     rows.iter()
         .map(|row| {
@@ -154,7 +160,7 @@ pub async fn sizes(
         .collect()
 }
 
-/// How many members the group of each of these incidents has.
+/// Returns the size of each incident's group, keyed by incident ID.
 pub async fn members_by_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -165,6 +171,7 @@ pub async fn members_by_incident(
     let read = |row: &Row| Ok((row.get("id")?, row.get("group_id")?));
     let found: Vec<(IncidentId, Option<GroupId>)> =
         tx.fetch_as(sql, params![organisation_id, incidents], read).await?;
+
     let ids: BTreeSet<GroupId> = found.iter().filter_map(|(_, group)| *group).collect();
     let sizes = sizes(tx, organisation_id, ids.into_iter().collect()).await?;
     let members =
@@ -172,7 +179,9 @@ pub async fn members_by_incident(
     Ok(found.into_iter().filter_map(members).collect())
 }
 
-/// The monitors that fail in a group whose lead is silenced at `now`, each with the end of that.
+/// Finds the failing monitors whose group's lead incident is silenced at `now`.
+///
+/// Returns when each silence ends, keyed by monitor ID.
 pub async fn silenced_members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -186,6 +195,7 @@ pub async fn silenced_members(
             AND i.resolved_at IS NULL AND i.subject_kind = 'monitor' AND i.track <> 'certificate'
             AND (i.paged OR g.quiet)
         GROUP BY i.subject_id";
+
     let mut members = BTreeMap::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, now]).await? {
         if let Ok(id) = row.get::<String>("subject_id")?.parse::<MonitorId>() {
@@ -195,8 +205,10 @@ pub async fn silenced_members(
     Ok(members)
 }
 
-/// Opens a group and returns its id. If the lead had a group of this kind before, that one opens
-/// again, because a lead has only one of each kind.
+/// Opens a group and returns its ID.
+///
+/// An incident can lead only one group per priority, so an existing group with the same lead and
+/// priority is reopened instead.
 pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -212,6 +224,7 @@ pub async fn insert(
             resolved_at = NULL, paged = excluded.paged,
             newest_started_at = excluded.newest_started_at, interval_ms = excluded.interval_ms
         RETURNING id";
+
     let values = params![
         organisation_id,
         new.id,
@@ -229,7 +242,8 @@ pub async fn insert(
     row.map_or(Ok(new.id), |row| row.get("id"))
 }
 
-/// Writes what changes in groups. Only a summary can go back to an earlier value.
+/// Updates the mutable fields of groups. The summary is overwritten, while the other fields only
+/// ever increase.
 pub async fn update(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -238,6 +252,7 @@ pub async fn update(
     if groups.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$2", [group_id uuid, words text, is_paged boolean, newest bigint, longest bigint],
         "UPDATE incident_groups SET summary = l.words, paged = paged OR l.is_paged,
             newest_started_at = CASE WHEN newest_started_at > l.newest THEN newest_started_at ELSE l.newest END,
@@ -253,7 +268,7 @@ pub async fn update(
     tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
-/// Closes groups. Deletes those without members that nobody was notified of.
+/// Closes the given groups. Empty groups that never sent a notification are deleted instead.
 pub async fn close(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -268,11 +283,13 @@ pub async fn close(
             AND id ", uuids "$2", "");
     let sql = crate::among!(tx, "UPDATE incident_groups SET state = 'resolved', resolved_at = $2
         WHERE organisation_id = $1 AND state = 'open' AND id ", uuids "$3", "");
+
     tx.execute(none, params![organisation_id, ids.clone()]).await?;
     tx.execute(sql, params![organisation_id, now, ids]).await.map(drop)
 }
 
-/// Writes timeline notes in their order, each with the next number of its incident.
+/// Appends notes to incident timelines in order, assigning each note its incident's next event
+/// number.
 pub async fn note(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -289,6 +306,7 @@ pub async fn note(
             (organisation_id, incident_id, number, at, kind, verdict, scope, summary, evidence)
         SELECT i.organisation_id, i.id, i.last_event, $3, l.kind, i.verdict, i.scope, l.summary, l.evidence
         FROM listed l CROSS JOIN incidents i WHERE i.organisation_id = $1 AND i.id = l.incident_id");
+
     let turns = turns(notes);
     let batches: Vec<_> = turns.iter().flat_map(|turn| turn.chunks(NOTES_AT_ONCE)).collect();
     for batch in batches {
@@ -299,7 +317,8 @@ pub async fn note(
     Ok(())
 }
 
-/// Puts each incident into its group. `None` removes it from the one that it has.
+/// Sets the group of each incident in the map. A value of `None` removes the incident from its
+/// group.
 pub async fn set_members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -317,7 +336,7 @@ pub async fn set_members(
     tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
-/// Splits the notes into statements, so that each has an incident only once.
+/// Splits notes into passes so that no statement updates the same incident twice.
 fn turns(notes: &[TimelineNote]) -> Vec<Vec<&TimelineNote>> {
     let mut turns: Vec<Vec<&TimelineNote>> = Vec::new();
     let mut written: BTreeMap<IncidentId, usize> = BTreeMap::new();

@@ -1,5 +1,6 @@
-//! Jobs that report by themselves. Before you change what is stored about one, lock its verdict
-//! ([`super::states::lock`]).
+//! Storage for heartbeat monitors, which receive pings from jobs.
+//!
+//! Lock the monitor's state with [`super::states::lock`] before modifying its heartbeat data.
 
 use super::{Row, StoreError, Tx, json_text, presence};
 use crate::limits::JOB_REPORTS;
@@ -12,7 +13,7 @@ use hyperverge_control_core::time::Timestamp;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
-/// One report of a job.
+/// A ping received from a job.
 #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
 pub struct JobReport {
     pub id: HeartbeatReportId,
@@ -22,8 +23,9 @@ pub struct JobReport {
     pub log: String,
 }
 
-/// Expects reports of the monitor's job. The address contains `key`, unless the job already has
-/// one.
+/// Starts expecting pings for a heartbeat monitor.
+///
+/// `key` becomes the secret part of the ping URL, unless the monitor already has a key.
 pub async fn expect(
     tx: &mut Tx,
     keys: &Keys,
@@ -40,7 +42,7 @@ pub async fn expect(
     tx.execute(EXPECT, values).await.map(drop)
 }
 
-/// Replaces the secret part of a job's address.
+/// Replaces the secret key in a monitor's ping URL.
 pub async fn set_key(
     tx: &mut Tx,
     keys: &Keys,
@@ -53,7 +55,7 @@ pub async fn set_key(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The organisation and the monitor whose job reports to this address.
+/// Returns the organisation and monitor IDs for a ping key.
 pub async fn by_key(
     tx: &mut Tx,
     key: &str,
@@ -63,7 +65,8 @@ pub async fn by_key(
     row.map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).transpose()
 }
 
-/// The secret part of a job's address. `None` if it is missing or cannot be decrypted.
+/// Returns the secret key in a monitor's ping URL, or `None` if it is missing or cannot be
+/// decrypted.
 pub async fn key(
     tx: &mut Tx,
     keys: &Keys,
@@ -78,7 +81,7 @@ pub async fn key(
     Ok(key.and_then(|key| String::from_utf8(key).ok()))
 }
 
-/// The encryption binds a key to its monitor.
+/// Returns the encryption context that binds an encrypted ping key to its monitor.
 pub fn sealed_key_place(organisation_id: OrganisationId, monitor_id: MonitorId) -> String {
     format!("heartbeat/{organisation_id}/{monitor_id}")
 }
@@ -91,12 +94,12 @@ fn seal(
     keys.seal(sealed_key_place(organisation_id, monitor_id).as_bytes(), key.as_bytes())
 }
 
-/// A key has 128 random bits, so a plain hash does not reveal it.
+/// Hashes a ping key for lookup. An unsalted hash is safe because keys contain 128 random bits.
 fn hash(key: &str) -> String {
     hex::encode(Sha256::digest(key))
 }
 
-/// What these monitors' jobs have reported.
+/// Returns the job state of the given heartbeat monitors, keyed by monitor ID.
 pub async fn reported(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -105,6 +108,7 @@ pub async fn reported(
     let sql = crate::among!(tx, "SELECT * FROM heartbeats
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+
     let read = |row: &Row| {
         let recoveries = from_row!(row => Recoveries {
             get: refilled_at, settles_at;
@@ -120,6 +124,7 @@ pub async fn reported(
     };
     let mut jobs: BTreeMap<MonitorId, Reported> =
         rows.iter().map(read).collect::<Result<_, StoreError>>()?;
+
     let Some(since) = jobs.values().map(Reported::last_at).min() else { return Ok(jobs) };
     let now = tx.now().await?;
     let absences = presence::absences(tx, Role::Api, since, now).await?;
@@ -130,7 +135,8 @@ pub async fn reported(
     Ok(jobs)
 }
 
-/// Monitors whose verdict may have changed by `now` without a report.
+/// Returns the heartbeat monitors that are due for evaluation, because their verdict may have
+/// changed without a ping.
 pub async fn due(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -143,7 +149,7 @@ pub async fn due(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// Stores when to check a job next.
+/// Schedules a heartbeat monitor's next evaluation.
 pub async fn look_at(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -155,7 +161,7 @@ pub async fn look_at(
     tx.execute(SQL, params![organisation_id, monitor_id, at]).await.map(drop)
 }
 
-/// Stores what is known about a job.
+/// Stores a heartbeat monitor's job state.
 pub async fn put(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -164,6 +170,7 @@ pub async fn put(
     const SQL: &str = "UPDATE heartbeats SET started_at = $3, ended_at = $4, failure = $5,
             refilled_at = $6, settles_at = $7, last_fault = $8, carryover = $9, watched_since = $10
         WHERE organisation_id = $1 AND monitor_id = $2";
+
     let Reported { watched_since, started_at, ended_at, failure, recoveries, carryover, .. } =
         known;
     let mut values = params![organisation_id, monitor_id, *started_at, *ended_at, failure.clone()];
@@ -179,7 +186,7 @@ pub async fn put(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Stores a report, and what is `known` after it.
+/// Stores a ping together with the resulting job state.
 pub async fn add(
     tx: &mut Tx,
     job @ (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -193,6 +200,7 @@ pub async fn add(
         WHERE organisation_id = $1 AND monitor_id = $2 AND id NOT IN (
             SELECT id FROM heartbeat_reports WHERE organisation_id = $1 AND monitor_id = $2
             ORDER BY id DESC LIMIT $3)";
+
     put(tx, job, known).await?;
     let JobReport { id, at, kind, exit_code, log } = report;
     let kind = kind.as_str();
@@ -201,7 +209,7 @@ pub async fn add(
     tx.execute(FORGET, params![organisation_id, monitor_id, JOB_REPORTS]).await.map(drop)
 }
 
-/// Whether this report is among those that are kept.
+/// Returns `true` if the ping with the given ID is among the monitor's retained pings.
 pub async fn has_report(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -212,7 +220,7 @@ pub async fn has_report(
     Ok(tx.fetch_optional(SQL, params![organisation_id, monitor_id, id]).await?.is_some())
 }
 
-/// The stored reports, the newest first.
+/// Returns a monitor's stored pings, most recent first.
 pub async fn reports(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -226,7 +234,8 @@ pub async fn reports(
     rows.iter().map(read).collect()
 }
 
-/// What these jobs wrote last in their present or failed run, for a notification.
+/// Returns the end of the log from each job's current or failed run, for inclusion in
+/// notifications.
 pub async fn outputs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -235,6 +244,7 @@ pub async fn outputs(
     if monitor_ids.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let sql = crate::among!(tx, "SELECT h.monitor_id, (SELECT r.log FROM heartbeat_reports r
             WHERE r.organisation_id = h.organisation_id AND r.monitor_id = h.monitor_id
                 AND r.log <> '' AND NOT EXISTS (SELECT 1 FROM heartbeat_reports n
@@ -243,6 +253,7 @@ pub async fn outputs(
                             OR (n.id > r.id AND n.kind = 'failure' AND r.kind = 'failure')))
             ORDER BY r.id DESC LIMIT 1) AS log
         FROM heartbeats h WHERE h.organisation_id = $1 AND h.monitor_id ", uuids "$2", "");
+
     let mut found = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         if let Some(log) = row.get::<Option<String>>("log")? {

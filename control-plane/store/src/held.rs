@@ -1,15 +1,16 @@
-//! The pooled connection of a transaction, and whether it can be used again.
+//! Tracks whether a transaction's pooled connection is safe to reuse.
 //!
-//! After some errors, nobody knows what a connection would do next. SQLite rolls back by itself
-//! when the disk is full, a cancelled request leaves an answer unread, or a server disappears. So a
-//! connection counts as broken while a statement runs, and afterwards unless the result clears it.
-//! A broken connection is closed. Every other one is rolled back and returned to its pool.
+//! Some errors leave a connection in an unknown state: SQLite rolls back automatically when the
+//! disk is full, a cancelled query leaves its response unread, or the server disappears. A
+//! connection is therefore marked as broken before each statement, and is only cleared if the
+//! result shows that it is usable. Broken connections are closed. All others are rolled back and
+//! returned to the pool.
 
 use crate::limits::ROLLBACK;
 use sqlx::pool::PoolConnection;
 use sqlx::{Database, Executor};
 
-/// A connection inside a transaction.
+/// A pooled connection with an open transaction.
 #[derive(Debug)]
 pub(super) struct Held<DB: Database>
 where
@@ -23,7 +24,7 @@ impl<DB: Database> Held<DB>
 where
     for<'c> &'c mut DB::Connection: Executor<'c, Database = DB>,
 {
-    /// Begins a transaction with `statement`.
+    /// Starts a transaction by executing `statement`.
     pub(super) async fn begin(
         connection: PoolConnection<DB>,
         statement: &'static str,
@@ -34,14 +35,15 @@ where
         Ok(held)
     }
 
-    /// The connection for one statement. Pass the result to [`Self::settle`].
+    /// Borrows the connection for one statement, marking it as broken until the result is passed to
+    /// [`Self::record_result`].
     pub(super) fn connection(&mut self) -> &mut DB::Connection {
         self.is_broken = true;
         self.connection.as_mut().expect("only the end of the transaction takes it")
     }
 
-    /// Records the result of a statement. `is_usable` says whether the connection can continue
-    /// after an error.
+    /// Records a statement's result. On error, `is_usable` decides whether the connection can still
+    /// be used.
     pub(super) fn settle<T>(
         &mut self,
         outcome: Result<T, sqlx::Error>,
@@ -51,7 +53,7 @@ where
         outcome
     }
 
-    /// Whether the connection will be closed instead of reused.
+    /// Returns `true` if the connection will be closed instead of reused.
     pub(super) fn is_broken(&self) -> bool {
         self.is_broken
     }

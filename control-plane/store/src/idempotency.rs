@@ -1,28 +1,30 @@
-//! Answers to create requests that had an `Idempotency-Key`.
+//! Stores the responses to create requests that have an `Idempotency-Key` header.
 //!
-//! The transaction of the work claims the key first and stores the answer last. So there is an
-//! answer exactly if the work is committed. A second request with the same key waits for the first
-//! commit, and then finds its answer.
+//! The request's transaction claims the key first and stores the response last, so a response
+//! exists if and only if the work was committed. A concurrent request with the same key waits for
+//! that commit and then finds the stored response.
 
 use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// The answer that belongs to a key.
+/// The response stored for an idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answered {
     /// SHA-256 of the request that used the key.
     pub request_hash: Vec<u8>,
     pub status: i64,
-    /// Encrypted by the API.
+    /// The response body, encrypted by the API layer.
     pub body: String,
 }
 
-/// How long a key keeps its answer, ms.
+/// How long a stored response remains valid.
 const KEPT_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// Claims a key. `false` if it is taken; then call [`find`] in a new transaction.
+/// Claims an idempotency key.
+///
+/// Returns `false` if the key is already in use, in which case call [`find`] in a new transaction.
 pub async fn claim(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -39,7 +41,7 @@ pub async fn claim(
     Ok(tx.execute(SQL, params![organisation, key, request_hash, now]).await? == 1)
 }
 
-/// Stores the answer of a claimed key.
+/// Stores the response for a claimed key.
 pub async fn settle(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -52,7 +54,7 @@ pub async fn settle(
     tx.execute(SQL, params![organisation, key, i32::from(status), body]).await.map(drop)
 }
 
-/// The answer of a key.
+/// Returns the stored response for a key, if any.
 pub async fn find(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,4 +1,4 @@
-//! Links between people and their accounts at the sign-in provider, with encrypted refresh tokens.
+//! Links users to their SSO provider accounts, and stores their encrypted refresh tokens.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::RoleSource;
 use hyperverge_control_core::time::Timestamp;
 
-/// A person's account at a provider.
+/// A user's account at an SSO provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     pub organisation_id: OrganisationId,
@@ -14,17 +14,17 @@ pub struct Identity {
     pub issuer: String,
     pub subject: String,
     pub role_source: RoleSource,
-    /// When the provider last admitted the person.
+    /// When the provider last confirmed the user's access.
     pub confirmed_at: Option<Timestamp>,
-    /// The client to which the provider gave the refresh token.
+    /// The OAuth client that the refresh token was issued to.
     pub client_id: Option<String>,
     pub sealed_refresh: Option<Vec<u8>>,
-    /// When to ask the provider again. `None` without a refresh token.
+    /// When to next revalidate the user with the provider, or `None` if there is no refresh token.
     pub check_at: Option<Timestamp>,
 }
 
 impl Identity {
-    /// A link that the provider has not confirmed yet.
+    /// Creates an identity that the provider has not yet confirmed.
     pub fn new(
         (organisation_id, user_id): (OrganisationId, UserId),
         issuer: &str,
@@ -43,25 +43,27 @@ impl Identity {
         }
     }
 
-    /// Drops the refresh token, so that the provider is not asked any more.
+    /// Clears the refresh token, which stops periodic revalidation with the provider.
     pub fn forget_refresh_token(&mut self) {
         (self.client_id, self.sealed_refresh, self.check_at) = (None, None, None);
     }
 }
 
-/// The encryption binds a refresh token to its person.
+/// Returns the encryption context that binds an encrypted refresh token to its user.
 pub fn sealed_refresh_place(organisation: OrganisationId, user: UserId) -> String {
     format!("refresh-token/{organisation}/{user}")
 }
 
-/// Stores a link, in place of the person's earlier one. Returns [`StoreError::Conflict`] if the
-/// subject is linked to somebody else.
+/// Inserts or replaces a user's SSO identity.
+///
+/// Returns [`StoreError::Conflict`] if the provider account is linked to another user.
 pub async fn put(tx: &mut Tx, identity: &Identity) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO identities (organisation_id, user_id, issuer, subject,
             role_source, confirmed_at, client_id, sealed_refresh, check_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)
         ON CONFLICT (organisation_id, user_id) DO UPDATE SET issuer = $3, subject = $4,
             role_source = $5, confirmed_at = $6, client_id = $7, sealed_refresh = $8, check_at = $9";
+
     let values = params![
         identity.organisation_id,
         identity.user_id,
@@ -76,7 +78,7 @@ pub async fn put(tx: &mut Tx, identity: &Identity) -> Result<(), StoreError> {
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The link of this account at the provider.
+/// Looks up an identity by its issuer and subject claims.
 pub async fn by_subject(
     tx: &mut Tx,
     issuer: &str,
@@ -86,7 +88,7 @@ pub async fn by_subject(
     tx.fetch_optional(SQL, params![issuer, subject]).await?.as_ref().map(read).transpose()
 }
 
-/// The link of a person with this provider.
+/// Returns the user's identity at the given issuer, if any.
 pub async fn of_user(
     tx: &mut Tx,
     issuer: &str,
@@ -98,7 +100,7 @@ pub async fn of_user(
     row.as_ref().map(read).transpose()
 }
 
-/// All links of an organisation with this provider.
+/// Returns all of the organisation's identities at the given issuer.
 pub async fn all(
     tx: &mut Tx,
     issuer: &str,
@@ -108,8 +110,9 @@ pub async fn all(
     tx.fetch_all(SQL, params![issuer, organisation]).await?.iter().map(read).collect()
 }
 
-/// Takes the link that is due for the longest time, and postpones its check to `again_at`. So only
-/// one replica uses its refresh token.
+/// Claims the identity that is most overdue for revalidation.
+///
+/// Its next check is postponed to `retry_at`, so that only one replica uses the refresh token.
 pub async fn claim_due(
     tx: &mut Tx,
     issuer: &str,
@@ -123,7 +126,7 @@ pub async fn claim_due(
     tx.fetch_optional(SQL, params![issuer, now, again_at]).await?.as_ref().map(read).transpose()
 }
 
-/// Deletes the link of a person. Returns whether there was one.
+/// Deletes a user's SSO identity. Returns whether it existed.
 pub async fn delete(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),
@@ -132,7 +135,10 @@ pub async fn delete(
     Ok(tx.execute(SQL, params![organisation, user]).await? == 1)
 }
 
-/// Notes that an admin replaced the default role. A role of a group still ends with the group.
+/// Records that an admin overrode the user's default role.
+///
+/// Roles granted through a provider group are unaffected, and are still revoked when the user
+/// leaves the group.
 pub async fn note_role_by_admin(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),

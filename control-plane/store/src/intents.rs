@@ -1,7 +1,7 @@
-//! Intents: changes of incidents that wait to be announced.
+//! Storage for intents, which are requests to notify users about a change to an incident.
 //!
-//! The transaction that changes an incident stores them. When one is due, the correlator settles
-//! it, or postpones it while it is suppressed.
+//! An intent is stored in the transaction that changes the incident. Once it is due, the correlator
+//! either completes it or, while it is suppressed, postpones it.
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
@@ -13,34 +13,34 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A stored intent.
+/// A request to notify users about an incident event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Intent {
     pub organisation_id: OrganisationId,
     pub incident_id: IncidentId,
     pub event_number: i64,
     pub kind: NoticeKind,
-    /// Whether only routes that ask for low-priority incidents get it.
+    /// Whether the notification goes only to routes that accept low-priority incidents.
     pub quiet: bool,
     pub due_at: Timestamp,
     pub created_at: Timestamp,
 }
 
-/// An intent that waits.
+/// A notification intent that has not been completed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Waiting {
     pub intent: Intent,
-    /// Why it was last suppressed.
+    /// The reason for the most recent suppression, if any.
     pub suppression_reason: Option<String>,
 }
 
-/// Stores an intent. A second one for the same event changes nothing.
+/// Stores an intent. Returns `false` if the event already has an intent.
 pub async fn insert(tx: &mut Tx, intent: &Intent) -> Result<bool, StoreError> {
     let intents = std::slice::from_ref(intent);
     Ok(insert_all(tx, intent.organisation_id, intents).await? == 1)
 }
 
-/// Like [`insert`], for any number of one organisation. Returns how many were new.
+/// Batch version of [`insert`] for one organisation. Returns the number of intents inserted.
 pub async fn insert_all(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -49,6 +49,7 @@ pub async fn insert_all(
     if intents.is_empty() {
         return Ok(0);
     }
+
     let sql = crate::listed!(tx, "$2",
         [incident_id uuid, event_number bigint, kind text, quiet boolean, due_at bigint,
          created_at bigint],
@@ -69,8 +70,10 @@ pub async fn insert_all(
     tx.execute(sql, params![organisation_id, rows_text(rows)]).await
 }
 
-/// Organisations that the correlator must handle: an intent is due, a group may be over, or agents
-/// may need a comparison. `sightings::suspicious` checks whether they do.
+/// Returns the organisations that have work for the correlator: a due intent, a group that may have
+/// resolved, or agents whose trust may need re-evaluating.
+///
+/// Use `sightings::suspicious` to confirm the last case.
 pub async fn organisations_with_work(
     tx: &mut Tx,
     now: Timestamp,
@@ -91,13 +94,14 @@ pub async fn organisations_with_work(
                     WHERE i.organisation_id = g.organisation_id AND i.group_id = g.id
                         AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY organisation_id LIMIT $3";
+
     let longest = now.saturating_add(INTENT_WAIT_MS);
     let values = params![now, failing, limit, DISTRUSTED, longest];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| row.get("organisation_id")).collect()
 }
 
-/// The waiting intents of an organisation, in the order in which they are due.
+/// Returns an organisation's pending intents, ordered by due time.
 pub async fn waiting(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -109,17 +113,21 @@ pub async fn waiting(
     tx.fetch_as(SQL, params![organisation_id, limit], read_waiting).await
 }
 
-/// How many intents one decision takes.
+/// Limits on the number of intents processed in one correlator pass.
 #[derive(Debug, Clone, Copy)]
 pub struct IntentLimits {
-    /// Outages that are due, and ends. Taking only a part of them would split groups.
+    /// Limit for due outages and for resolutions. These should be processed together, because
+    /// taking only some would split groups.
     pub urgent: i64,
-    /// Widenings, outages that are due soon and may share a notification, and then intents of low priority.
+    /// Limit for all other intents. Scope escalations and nearly due outages, which may share a
+    /// notification, are taken before low-priority intents.
     pub others: i64,
 }
 
-/// All waiting intents of the incidents that a decision at `now` takes. `with_ends` adds the ends
-/// that are not due, which keep their groups open.
+/// Selects the incidents to process at `now`, and returns all of their pending intents.
+///
+/// `include_resolutions` also selects resolutions that are not due yet, because they keep their
+/// groups open.
 pub async fn pressing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -137,6 +145,7 @@ pub async fn pressing(
             AND ((due_at > $2 AND kind = 'opened' AND NOT quiet AND hold_reason IS NULL)
                 OR (due_at <= $2 AND (kind = 'widened' OR (kind = 'opened' AND quiet))))
         ORDER BY quiet, due_at LIMIT $3";
+
     let read = |row: &Row| row.get::<IncidentId>("incident_id");
     let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_ends, limits.urgent];
     let mut ids = tx.fetch_as(URGENT, values, read).await?;
@@ -144,7 +153,7 @@ pub async fn pressing(
     waiting_of(tx, organisation_id, ids).await
 }
 
-/// The waiting intents of these incidents.
+/// Returns the pending intents for the given incidents.
 pub async fn waiting_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -155,7 +164,7 @@ pub async fn waiting_of(
     tx.fetch_as(sql, params![organisation_id, ids], read_waiting).await
 }
 
-/// Whether the organisation has an intent that is due at `now`.
+/// Returns `true` if the organisation has an intent that is due at `now`.
 pub async fn any_due(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -168,7 +177,7 @@ pub async fn any_due(
     Ok(tx.fetch_optional(SQL, params![organisation_id, now, longest]).await?.is_some())
 }
 
-/// Those of these incidents that have a waiting intent.
+/// Returns the subset of the given incidents that have a pending intent.
 pub async fn waiting_among(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -180,7 +189,7 @@ pub async fn waiting_among(
     rows.iter().map(|row| row.get("incident_id")).collect()
 }
 
-/// When the beginning of each of these incidents was last decided.
+/// Returns when each incident's most recent `opened` intent was completed.
 pub async fn decided_at(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -193,7 +202,7 @@ pub async fn decided_at(
     rows.iter().map(|row| Ok((row.get("incident_id")?, row.get("at")?))).collect()
 }
 
-/// Settles intents that still wait.
+/// Marks pending intents as completed and records their outcomes.
 pub async fn settle(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -215,7 +224,7 @@ pub async fn settle(
     tx.execute(sql, params![organisation_id, now, rows_text(rows)]).await
 }
 
-/// Postpones intents.
+/// Postpones pending intents and records why they are suppressed.
 pub async fn postpone(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,8 +1,8 @@
-//! Reports of jobs that wait on the disk for SQLite's only writer.
+//! Spools heartbeat pings to disk while SQLite's single writer is busy.
 //!
-//! A bulk request holds the writer for seconds, because it makes all changes or none. Agents keep
-//! their results meanwhile, but a job reports once and often gives up soon. Each report is a file
-//! in a folder beside the database, so a crash loses none.
+//! A bulk request is atomic, so it can hold the write lock for several seconds. Agents buffer their
+//! results in the meantime, but a job pings only once and often times out quickly. Each ping is
+//! written to a file in a directory next to the database, so that it survives a crash.
 
 use crate::heartbeats::JobReport;
 use crate::limits::{JOB_REPORTS, SPOOLED_REPORTS};
@@ -17,11 +17,11 @@ use std::path::{Path, PathBuf};
 
 const COMPLETE: &str = "json";
 
-/// The folder of the waiting reports.
+/// A directory of job reports waiting to be written to the database.
 #[derive(Debug, Clone)]
 pub struct JobSpool(PathBuf);
 
-/// A report with its job.
+/// A job report and the monitor that it belongs to.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SpooledReport {
     pub organisation_id: OrganisationId,
@@ -30,14 +30,16 @@ pub struct SpooledReport {
 }
 
 impl SpooledReport {
-    /// Ids grow, so the names have the order of the reports.
+    /// Returns the spool file name. Report IDs increase over time, so the names sort in arrival
+    /// order.
     fn file_name(&self) -> String {
         format!("{}_{}.{COMPLETE}", self.report.id, self.monitor_id)
     }
 }
 
 impl Store {
-    /// `None` with PostgreSQL, where a report waits only for changes of its own job.
+    /// Returns the job report spool, or `None` on PostgreSQL, where a report is only blocked by
+    /// changes to its own monitor.
     pub fn job_spool(&self) -> Option<JobSpool> {
         let Backend::Sqlite(database) = &self.backend else { return None };
         let mut folder = database.file().into_os_string();
@@ -51,13 +53,14 @@ impl JobSpool {
         self.work(|folder| Ok(names(folder)?.is_empty())).await
     }
 
-    /// Whether reports of this job wait. Its next one must not overtake them.
+    /// Returns `true` if the monitor has spooled reports, which must be processed before any newer
+    /// report.
     pub async fn has(&self, monitor_id: MonitorId) -> Result<bool, StoreError> {
         let job = monitor_id.to_string();
         self.work(move |folder| Ok(names(folder)?.iter().any(|name| name.contains(&job)))).await
     }
 
-    /// Returns when the report is on the disk, or `false` if too many wait.
+    /// Durably writes a report to the spool. Returns `false` if the spool is full.
     pub async fn add(&self, spooled: SpooledReport) -> Result<bool, StoreError> {
         self.work(move |folder| {
             let (names, job) = (names(folder)?, spooled.monitor_id.to_string());
@@ -65,6 +68,7 @@ impl JobSpool {
             if names.len() >= SPOOLED_REPORTS || own >= per_job() {
                 return Ok(false);
             }
+
             DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
             let path = folder.join(spooled.file_name());
             let draft = path.with_extension("draft");
@@ -72,7 +76,8 @@ impl JobSpool {
             file.write_all(&serde_json::to_vec(&spooled)?)?;
             file.sync_all()?;
             fs::rename(draft, path)?;
-            // The folder itself may be new.
+
+            // Sync the parent too, because the spool directory may have just been created.
             for place in folder.ancestors().take(2).filter(|it| it.is_dir()) {
                 File::open(place)?.sync_all()?;
             }
@@ -81,8 +86,10 @@ impl JobSpool {
         .await
     }
 
-    /// The oldest reports. They are no more than the database keeps of one job, so it still knows
-    /// each of them after a crash between the commit and [`Self::remove`].
+    /// Reads a batch of the oldest spooled reports.
+    ///
+    /// The batch is no larger than the number of reports that the database retains per job, so
+    /// duplicates can still be detected after a crash between the commit and [`Self::remove`].
     pub async fn oldest(&self) -> Result<Vec<SpooledReport>, StoreError> {
         self.work(|folder| {
             let mut reports = Vec::new();
@@ -101,7 +108,7 @@ impl JobSpool {
         .await
     }
 
-    /// Deletes reports that are committed.
+    /// Deletes reports from the spool once they are committed to the database.
     pub async fn remove(&self, reports: Vec<SpooledReport>) -> Result<(), StoreError> {
         self.work(move |folder| {
             for report in &reports {
@@ -127,7 +134,7 @@ fn per_job() -> usize {
     usize::try_from(JOB_REPORTS).unwrap_or(usize::MAX)
 }
 
-/// The names of the complete files, in order.
+/// Returns the sorted names of all fully written report files.
 fn names(folder: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in if_present(fs::read_dir(folder))?.into_iter().flatten() {
@@ -137,7 +144,8 @@ fn names(folder: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-/// The folder exists only after the first report, and another process may delete a file first.
+/// Maps `NotFound` to `None`. The directory doesn't exist until the first report, and another
+/// process may delete files concurrently.
 fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

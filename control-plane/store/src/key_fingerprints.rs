@@ -1,11 +1,11 @@
-//! The fingerprints of the installation's keys, and their states in a rotation.
+//! Stores the fingerprint and rotation state of each of the installation's keys.
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::{Fingerprints, KeyKind, KeyState, Keys, KnownKey};
 use hyperverge_control_core::time::Timestamp;
 
-/// Why the keys are not accepted.
+/// An error returned when a process's keys don't match the fingerprints in the database.
 #[derive(Debug, thiserror::Error)]
 pub enum KeyMismatch {
     #[error(
@@ -24,7 +24,7 @@ pub enum KeyMismatch {
 }
 
 impl KeyMismatch {
-    /// The process with `keys` lacks this one.
+    /// Creates the error for a key that the database requires but `keys` does not contain.
     pub fn of(missing: &KnownKey, keys: &Keys) -> Self {
         let (name, known) = (missing.kind.name(), missing.fingerprint.clone());
         match missing.state {
@@ -34,7 +34,7 @@ impl KeyMismatch {
     }
 }
 
-/// All keys that are not retired. The old ones come first, and the next ones last.
+/// Returns all keys that are not retired, ordered by state: old, current, then next.
 pub async fn all(tx: &mut Tx) -> Result<Vec<KnownKey>, StoreError> {
     const SQL: &str = "SELECT name AS kind, fingerprint, 'current' AS state, created_at
         FROM key_fingerprints UNION ALL SELECT name, fingerprint, state, created_at FROM other_keys";
@@ -47,13 +47,13 @@ pub async fn all(tx: &mut Tx) -> Result<Vec<KnownKey>, StoreError> {
     Ok(keys)
 }
 
-/// Makes other changes of keys wait until the commit.
+/// Blocks other key changes until the transaction ends.
 pub async fn lock(tx: &mut Tx) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE key_fingerprints SET name = name WHERE name = 'link'";
     tx.execute(SQL, params![]).await.map(drop)
 }
 
-/// Stores the current key, unless there is one.
+/// Stores the current key's fingerprint, unless this kind of key already has one.
 pub async fn add(
     tx: &mut Tx,
     kind: KeyKind,
@@ -65,7 +65,7 @@ pub async fn add(
     tx.execute(SQL, params![kind.name(), fingerprint, now]).await.map(drop)
 }
 
-/// Stores the next key, in the place of an earlier one that never became current.
+/// Stages the next key for a rotation, replacing any previously staged key.
 pub async fn put_next(
     tx: &mut Tx,
     kind: KeyKind,
@@ -79,7 +79,7 @@ pub async fn put_next(
     tx.execute(SQL, params![kind.name(), fingerprint, now]).await.map(drop)
 }
 
-/// Makes the next key the current one, and that an old one.
+/// Promotes the staged key to current, and marks the previous key as old.
 pub async fn promote(tx: &mut Tx, next: &KnownKey) -> Result<(), StoreError> {
     const OLD: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
         SELECT name, fingerprint, 'old', created_at FROM key_fingerprints WHERE name = $1";
@@ -88,7 +88,7 @@ pub async fn promote(tx: &mut Tx, next: &KnownKey) -> Result<(), StoreError> {
     set_current(tx, next.kind, &next.fingerprint, next.created_at).await
 }
 
-/// Makes this the only key of its kind.
+/// Replaces all keys of the given kind with a single current key.
 pub async fn replace(
     tx: &mut Tx,
     kind: KeyKind,
@@ -100,7 +100,7 @@ pub async fn replace(
     set_current(tx, kind, fingerprint, now).await
 }
 
-/// Forgets the old keys of a kind, or its next one.
+/// Deletes the keys of the given kind in `state`, which is either old or next.
 pub async fn forget(tx: &mut Tx, kind: KeyKind, state: KeyState) -> Result<(), StoreError> {
     const SQL: &str = "DELETE FROM other_keys WHERE name = $1 AND state = $2";
     tx.execute(SQL, params![kind.name(), <&str>::from(state)]).await.map(drop)
@@ -117,7 +117,8 @@ async fn set_current(
     tx.execute(SQL, params![kind.name(), fingerprint, at]).await.map(drop)
 }
 
-/// Agents and tokens of older versions do not say which keys they trust. They know the present ones.
+/// Backfills `trusted_keys` with the current keys for agents and tokens from older releases, which
+/// don't record the keys that they trust.
 async fn fill_trusted_keys(tx: &mut Tx) -> Result<(), StoreError> {
     let known = all(tx).await?.into_iter();
     let known = known.filter(|key| key.kind.is_for_agents() && key.state == KeyState::Current);

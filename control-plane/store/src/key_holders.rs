@@ -1,4 +1,5 @@
-//! Which keys the running processes have. A rotation waits for all of them.
+//! Tracks the keys loaded by each running process, so that a rotation can wait until every process
+//! has the new key.
 
 use super::{Row, StoreError, Tx, key_fingerprints};
 use crate::limits::KEY_HOLDER_MS;
@@ -6,17 +7,17 @@ use crate::{from_row, params};
 use hyperverge_control_base::keys::{Fingerprints, KeyState};
 use hyperverge_control_core::ids::ProcessId;
 
-/// A running process.
+/// A running process and the keys that it has loaded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyHolder {
-    /// Its host and process id.
+    /// The host name and process ID.
     pub process: String,
     pub held: Fingerprints,
-    /// The keys that it takes for the current ones.
+    /// The keys that the process treats as current.
     pub in_use: Fingerprints,
 }
 
-/// Stores that this run of a process works with these keys.
+/// Records the keys held by the process instance `run_id`.
 pub async fn put(tx: &mut Tx, run: ProcessId, holder: &KeyHolder) -> Result<(), StoreError> {
     const GONE: &str = "DELETE FROM key_holders WHERE heard_at < $1 OR heard_at > $2";
     const SQL: &str = "INSERT INTO key_holders (run, process, held, in_use, heard_at)
@@ -24,16 +25,16 @@ pub async fn put(tx: &mut Tx, run: ProcessId, holder: &KeyHolder) -> Result<(), 
             in_use = excluded.in_use, heard_at = excluded.heard_at";
     let (now, KeyHolder { process, held, in_use }) = (tx.now().await?, holder);
     tx.execute(SQL, params![run, process, held.to_string(), in_use.to_string(), now]).await?;
-    // A time in the future comes from before the clock was set back.
+    // Also delete rows with future timestamps, which were written before the clock went backwards.
     tx.execute(GONE, params![now - 10 * KEY_HOLDER_MS, now + KEY_HOLDER_MS]).await.map(drop)
 }
 
-/// Stores that this run has ended.
+/// Removes the entry for a process instance that is exiting.
 pub async fn remove(tx: &mut Tx, run: ProcessId) -> Result<(), StoreError> {
     tx.execute("DELETE FROM key_holders WHERE run = $1", params![run]).await.map(drop)
 }
 
-/// The processes that run.
+/// Returns the processes that are currently running.
 pub async fn running(tx: &mut Tx) -> Result<Vec<KeyHolder>, StoreError> {
     const SQL: &str = "SELECT * FROM key_holders WHERE heard_at > $1 ORDER BY process";
     let since = tx.now().await? - KEY_HOLDER_MS;
@@ -42,7 +43,7 @@ pub async fn running(tx: &mut Tx) -> Result<Vec<KeyHolder>, StoreError> {
     rows.iter().map(read).collect()
 }
 
-/// Makes each next key current that the caller (`held`) and every running process has.
+/// Promotes each staged key that has been loaded by both the caller and every running process.
 pub async fn promote_held(tx: &mut Tx, held: &Fingerprints) -> Result<(), StoreError> {
     key_fingerprints::lock(tx).await?;
     let holders = running(tx).await?;

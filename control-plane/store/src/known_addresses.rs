@@ -1,4 +1,4 @@
-//! The networks from which people have signed in. They are deleted with the account.
+//! Tracks the networks that each user has signed in from. Entries are deleted with the account.
 
 use super::{StoreError, Tx};
 use crate::limits;
@@ -7,7 +7,7 @@ use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::time::Timestamp;
 
-/// Whether the account with this e-mail address has signed in from `network`.
+/// Returns `true` if the user with this email address has signed in from `network`.
 pub async fn contains(tx: &mut Tx, email: &str, network: Network) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n FROM users u JOIN known_addresses k
             ON k.organisation_id = u.organisation_id AND k.user_id = u.id
@@ -15,8 +15,8 @@ pub async fn contains(tx: &mut Tx, email: &str, network: Network) -> Result<bool
     Ok(tx.fetch_optional(SQL, params![email, network.to_string()]).await?.is_some())
 }
 
-/// Stores a sign-in. If an account has too many networks, the one that was unused for longest is
-/// deleted.
+/// Records a sign-in from `network`, evicting the user's least recently used networks if there are
+/// too many.
 pub async fn remember(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,18 +1,18 @@
-//! Leases, for work that only one process may do at a time.
+//! Leases for work that only one process may do at a time.
 //!
-//! A lease ends at a time of the database's clock. Its fence rises whenever another process takes
-//! it. To commit work under a lease, call [`guard`] in the same transaction. Then a process that
-//! was suspended for too long cannot overwrite the work of its successor.
+//! Leases expire according to the database clock, and their fencing token increases whenever the
+//! holder changes. Call [`lock_if_held`] in any transaction that commits work under a lease, so
+//! that a process that was suspended for too long cannot overwrite its successor's work.
 
 use super::{Store, StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::{OrganisationId, ProcessId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// A lease as its holder knows it.
+/// A lease acquired by this process, which may since have expired.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lease {
-    /// Nil for work that concerns the whole installation.
+    /// The organisation ID, or nil for installation-wide work.
     pub organisation_id: OrganisationId,
     pub name: &'static str,
     pub holder: ProcessId,
@@ -20,7 +20,7 @@ pub struct Lease {
     pub held_until: Timestamp,
 }
 
-/// Takes or renews the lease for `for_ms`; `None` while another process holds it.
+/// Acquires or renews a lease for the given duration. Returns `None` if another process holds it.
 pub async fn acquire(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -35,6 +35,7 @@ pub async fn acquire(
             holder = excluded.holder, held_until = excluded.held_until
         WHERE leases.holder = excluded.holder OR leases.held_until <= $4
         RETURNING fence";
+
     let now = tx.now().await?;
     let held_until = now + for_ms;
     let row =
@@ -43,33 +44,36 @@ pub async fn acquire(
         .transpose()
 }
 
-/// Whether `lease` still holds with its fence. Locks its row until the commit.
+/// Returns `true` if `lease` is unexpired and its fencing token is current. If so, locks the lease
+/// until the transaction ends.
 pub async fn guard(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
     const PLAIN: &str = "SELECT fence FROM leases
         WHERE organisation_id = $1 AND name = $2 AND holder = $3 AND fence = $4 AND held_until > $5";
     const LOCKING: &str = "SELECT fence FROM leases
         WHERE organisation_id = $1 AND name = $2 AND holder = $3 AND fence = $4 AND held_until > $5
         FOR UPDATE";
+
     let now = tx.now().await?;
     let sql = tx.for_update(PLAIN, LOCKING);
     let values = params![lease.organisation_id, lease.name, lease.holder, lease.fence, now];
     Ok(tx.fetch_optional(sql, values).await?.is_some())
 }
 
-/// Releases all leases of `holder`, so that another process need not wait for their end.
+/// Releases all of `holder`'s leases, so that other processes don't have to wait for them to
+/// expire.
 pub async fn release(tx: &mut Tx, holder: ProcessId) -> Result<(), StoreError> {
     tx.execute("UPDATE leases SET held_until = 0 WHERE holder = $1", params![holder]).await?;
     Ok(())
 }
 
-/// Writes to the database, only to test it.
+/// Performs a test write to check that the database is writable.
 pub async fn probe(store: &Store) -> Result<(), StoreError> {
     let mut tx = store.begin().await?;
     stamp(&mut tx, "readiness").await?;
     tx.commit().await
 }
 
-/// Stores the present time, as a lease that has already ended.
+/// Stores the current time under `name`, as an already expired lease.
 pub(super) async fn stamp(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
         VALUES ($1, $2, $1, 0, $3)
@@ -78,7 +82,7 @@ pub(super) async fn stamp(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
     tx.execute(SQL, params![OrganisationId::nil(), name, now]).await.map(drop)
 }
 
-/// The time of the last [`stamp`].
+/// Returns the time last stored under `name` by [`write_timestamp`].
 pub(super) async fn stamped_at(tx: &mut Tx, name: &str) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT held_until FROM leases WHERE organisation_id = $1 AND name = $2";
     let row = tx.fetch_optional(SQL, params![OrganisationId::nil(), name]).await?;

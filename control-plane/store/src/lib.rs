@@ -1,23 +1,25 @@
-//! The store: one SQL text for two databases.
+//! The control plane's database layer, which runs the same SQL on SQLite and PostgreSQL.
 //!
-//! A [`Store`] is an embedded SQLite file, or a PostgreSQL database that replicas share. All work
-//! happens in a [`Tx`]: `begin` starts one that writes, and `read` one with a consistent snapshot.
+//! Start with [`Store`], which is either an embedded SQLite file or a PostgreSQL database shared by
+//! replicas. All work happens in a [`Tx`]: `begin` starts a write transaction, and `read` starts a
+//! read-only transaction with a consistent snapshot.
 //!
-//! - **SQL.** Statements use only what both databases understand (`$1` parameters, `ON CONFLICT`,
-//!   `RETURNING`, partial indexes). The few that must differ have a method on `Tx`, with one body
-//!   in `sqlite/` and one in `postgres/`.
-//! - **Plans.** `+number` and `text || ''` keep SQLite from an index that would read far more rows.
-//! - **PgBouncer.** Every statement runs in an explicit transaction and is not prepared by name, so
-//!   transaction mode works.
-//! - **Boxed futures.** Rust compiles an async body again in each crate that awaits it. So the
-//!   functions that reach a driver return a boxed future.
-//! - **Time** is the database's: [`Tx::now`].
-//! - **Modules.** Each handles one kind of data, with functions that take `&mut Tx`. "Not found" is
-//!   `None`.
+//! - **Modules.** Each module, such as `monitors`, `results` or `incidents`, handles one kind of
+//!   data through functions that take `&mut Tx`. A missing row is returned as `None`.
+//! - **SQL.** Statements use only features that both databases support (`$1` parameters,
+//!   `ON CONFLICT`, `RETURNING` and partial indexes). The few that must differ are methods on `Tx`,
+//!   implemented in both `sqlite/` and `postgres/`.
+//! - **Query plans.** The expressions `+number` and `text || ''` stop SQLite from choosing an index
+//!   that would read far more rows.
+//! - **PgBouncer.** Every statement runs in an explicit transaction and none is prepared by name,
+//!   so transaction pooling works.
+//! - **Boxed futures.** Functions that call a driver return a boxed future, because Rust compiles
+//!   an async body again in each crate that awaits it.
+//! - **Time.** The current time always comes from the database, through [`Tx::now`].
 //!
-//! To add a module, write a migration with the same number and name in both folders, the module
-//! here, and a test in `tests/all/`, which runs on both databases. A plain resource needs only
-//! the statements of a [`Table`].
+//! To add a module, create a migration with the same number and name in both migration directories,
+//! declare the module here, and add a test in `tests/all/`, which runs against both databases. A
+//! simple resource only needs the statements of a [`Table`].
 
 pub mod access;
 pub mod accounts;
@@ -129,15 +131,16 @@ pub use tx::Tx;
 use tx::TxKind;
 pub use value::{Column, Row, Value};
 
-/// Builds the parameter list of a statement: `params![id, name]`.
+/// Builds a statement's parameter list, for example `params![id, name]`.
 #[macro_export]
 macro_rules! params {
     ($($value:expr),* $(,)?) => { vec![$($crate::Value::from($value)),*] };
 }
 
-/// Builds a value whose fields have the names of a row's columns. Each method of [`Row`] reads some
-/// of them, and other fields follow after `..`:
-/// `from_row!(row => Agent { get: id, region; word: state; .. spec: specs::read(row)? })`.
+/// Builds a struct from a row whose column names match the field names.
+///
+/// Each group lists a [`Row`] method and the fields to read with it. Any other fields follow `..`,
+/// as in `from_row!(row => Agent { get: id, region; word: state; .. spec: specs::read(row)? })`.
 #[macro_export]
 macro_rules! from_row {
     ($row:expr => $name:ident {
@@ -150,9 +153,11 @@ macro_rules! from_row {
     };
 }
 
-/// A statement that compares a column with a list. The two databases need different texts for that.
-/// Example: `among!(tx, "SELECT … WHERE id ", uuids "$2", " AND …")`. The parameter is a
-/// `Vec<Uuid>`, or after `texts` a `Vec<String>`.
+/// Builds a statement that tests whether a column is in a list, which needs different SQL on each
+/// database.
+///
+/// For example: `among!(tx, "SELECT … WHERE id ", uuids "$2", " AND …")`. The parameter is a
+/// `Vec<Uuid>` with `uuids`, or a `Vec<String>` with `texts`.
 #[macro_export]
 macro_rules! among {
     ($tx:expr, $before:literal, uuids $list:literal, $after:literal) => {
@@ -173,13 +178,16 @@ macro_rules! among {
     };
 }
 
-/// A statement over a list of rows, which a parameter holds as JSON (`rows_text`). Example:
-/// `listed!(tx, "$2", [id uuid, why text], "UPDATE … FROM listed l WHERE …")`. Types are `uuid`,
-/// `bigint`, `text`, `bytea` and `boolean`.
+/// Builds a statement that reads a table named `listed` from a JSON parameter (see
+/// `encode_json_rows`).
 ///
-/// SQLite takes an organisation for a few rows, and would read all of them. Join with `CROSS JOIN`,
-/// which fixes its order, and end an `UPDATE` with `hint "id IN (SELECT id FROM listed)"`.
-/// PostgreSQL does not get the hint, because it would then read the list again for each row.
+/// For example: `listed!(tx, "$2", [id uuid, reason text], "UPDATE … FROM listed l WHERE …")`. The
+/// supported column types are `uuid`, `bigint`, `text`, `bytea` and `boolean`.
+///
+/// SQLite's planner assumes that an organisation has few rows, and would scan them all. To prevent
+/// this, use `CROSS JOIN` to fix the join order, and add `hint "id IN (SELECT id FROM listed)"` to
+/// an `UPDATE`. The hint is omitted on PostgreSQL, which would otherwise rescan the list for every
+/// row.
 #[macro_export]
 macro_rules! listed {
     ($tx:expr, $list:literal, [$first:ident $kind:ident $(, $name:ident $kinds:ident)*], $rest:literal
@@ -208,10 +216,12 @@ macro_rules! listed {
     };
 }
 
-/// A query that returns all its rows as one JSON text, for [`gather`]. With SQLite, thousands of
-/// rows take a third of the time. Columns of bytes and ids come last, as hexadecimal digits.
-/// `gathered!(tx, "c.slot, c.reason", bytes ["c.details"], uuids ["c.burst_id"], "FROM …")`.
-/// The form `…, "FROM … id ", among "$2")` ends with a list of ids. Rows come in any order.
+/// Builds a query that aggregates its rows into one JSON value, for use with [`fetch_json_rows`].
+/// On SQLite, this reads thousands of rows in a third of the time.
+///
+/// For example: `gathered!(tx, "c.slot, c.reason", bytes ["c.details"], uuids ["c.burst_id"], "FROM
+/// …")`. Byte and UUID columns come last and are hex-encoded. To filter by a list of IDs, end with
+/// `"FROM … id ", among "$2"`. The row order is unspecified.
 macro_rules! gathered {
     ($tx:expr, $columns:literal, bytes $bytes:tt, uuids $uuids:tt, $before:literal, among $list:literal) => {
         match $tx.dialect() {
@@ -236,7 +246,7 @@ macro_rules! gathered {
 }
 pub(crate) use gathered;
 
-/// Runs a query that [`gathered!`] built.
+/// Runs a query built by [`gathered!`] and deserialises its rows.
 async fn gather<T: serde::de::DeserializeOwned>(
     tx: &mut Tx,
     sql: &'static str,
@@ -248,14 +258,14 @@ async fn gather<T: serde::de::DeserializeOwned>(
     rows.map_err(|error| StoreError::Column { column: "gathered", source: Box::new(error) })
 }
 
-/// The database that a store uses.
+/// The database engine behind a [`Store`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Dialect {
     Sqlite,
     Postgres,
 }
 
-/// An open and migrated database of a version that this program knows.
+/// A connection to a database that has been migrated to a schema version this binary supports.
 #[derive(Debug, Clone)]
 pub struct Store {
     backend: Backend,
@@ -268,9 +278,10 @@ enum Backend {
 }
 
 impl Store {
-    /// Opens `url` and applies missing migrations. `url` is `sqlite:///path` or `postgres://…`. Of
-    /// several PostgreSQL URLs, separated by commas, the first server that accepts writes is used.
-    /// `sqlite::memory:` is refused.
+    /// Opens the database at `url` and applies any pending migrations.
+    ///
+    /// `url` is either `sqlite:///path` or `postgres://…`. Given several comma-separated PostgreSQL
+    /// URLs, the store uses the first server that accepts writes. `sqlite::memory:` is rejected.
     pub fn open(url: &str) -> LocalBoxFuture<'_, Result<Self, StoreError>> {
         Box::pin(async move {
             let backend = if url.starts_with("sqlite:") {
@@ -284,14 +295,14 @@ impl Store {
         })
     }
 
-    /// When PostgreSQL refuses the login from now on, the store takes a new one from `source`.
+    /// Sets the source of fresh credentials to use whenever PostgreSQL rejects a login.
     pub fn follow_login(&self, source: UrlSource) {
         if let Backend::Postgres(database) = &self.backend {
             database.follow_login(source);
         }
     }
 
-    /// Which database this is.
+    /// Returns the database engine in use.
     pub fn dialect(&self) -> Dialect {
         match self.backend {
             Backend::Sqlite(_) => Dialect::Sqlite,
@@ -299,7 +310,7 @@ impl Store {
         }
     }
 
-    /// Begins a transaction that writes. SQLite has one writer at a time.
+    /// Starts a write transaction. SQLite allows only one writer at a time.
     #[track_caller]
     pub fn begin(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
         let profile = profile::Profile::start(std::panic::Location::caller(), true);
@@ -312,7 +323,7 @@ impl Store {
         })
     }
 
-    /// Begins a transaction that only reads, from one snapshot.
+    /// Starts a read-only transaction with a consistent snapshot.
     #[track_caller]
     pub fn read(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
         let profile = profile::Profile::start(std::panic::Location::caller(), false);
@@ -325,13 +336,14 @@ impl Store {
         })
     }
 
-    /// The database's time, ms.
+    /// Returns the current time according to the database.
     pub async fn now(&self) -> Result<Timestamp, StoreError> {
         let mut tx = self.read().await?;
         tx.now().await
     }
 
-    /// The same database with new connections, to compare them with those of this store.
+    /// Opens fresh connections to the same database, for comparison with this store's existing
+    /// connections.
     pub async fn connect_anew(&self) -> Result<Self, StoreError> {
         let backend = match &self.backend {
             Backend::Sqlite(database) => Backend::Sqlite(database.connect_anew().await?),
@@ -340,7 +352,8 @@ impl Store {
         Ok(Self { backend })
     }
 
-    /// Whether this build can run [`Self::overwrite_unused`]. If not, the work waits for a build that can.
+    /// Returns `true` if this build supports [`Self::overwrite_unused`]. If it doesn't, the work is
+    /// left for a build that does.
     pub async fn can_overwrite_unused(&self) -> Result<bool, StoreError> {
         match &self.backend {
             Backend::Sqlite(database) => database.can_overwrite_unused().await,
@@ -348,8 +361,8 @@ impl Store {
         }
     }
 
-    /// Overwrites remains of deleted rows in a SQLite file, for about `budget`. Each call continues
-    /// where the last one ended, until all is done.
+    /// Overwrites the remnants of deleted rows in a SQLite file, stopping after about `budget`.
+    /// Each call resumes where the previous call stopped.
     pub async fn overwrite_unused(&self, budget: Duration) -> Result<Overwritten, StoreError> {
         match &self.backend {
             Backend::Sqlite(database) => database.overwrite_unused(budget).await,
@@ -357,7 +370,7 @@ impl Store {
         }
     }
 
-    /// Closes every connection after its transaction.
+    /// Closes every connection, waiting for its current transaction to finish.
     pub fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             match &self.backend {
@@ -368,22 +381,23 @@ impl Store {
     }
 }
 
-/// Rows for [`crate::listed!`]: objects whose ids are written by [`listed_id`].
+/// Encodes JSON objects as the parameter for [`crate::listed!`]. IDs must be encoded with
+/// [`encode_json_uuid`].
 fn rows_text(rows: impl Iterator<Item = serde_json::Value>) -> String {
     serde_json::Value::Array(rows.collect()).to_string()
 }
 
-/// An id as [`crate::listed!`] reads it on both databases.
+/// Encodes a UUID in a format that [`crate::listed!`] can read on both databases.
 fn listed_id(id: impl Id) -> String {
     id.as_uuid().simple().to_string()
 }
 
-/// Bytes as [`crate::listed!`] reads them on both databases.
+/// Encodes bytes in a format that [`crate::listed!`] can read on both databases.
 fn listed_bytes(bytes: Vec<u8>) -> String {
     format!(r"\x{}", hex::encode(bytes))
 }
 
-/// A value as the JSON text that `column` holds.
+/// Serialises `value` as JSON for storage in `column`.
 fn json_text<T: serde::Serialize>(column: &'static str, value: &T) -> Result<String, StoreError> {
     serde_json::to_string(value)
         .map_err(|error| StoreError::Column { column, source: Box::new(error) })

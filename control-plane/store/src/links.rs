@@ -1,4 +1,4 @@
-//! Links for invitations and new passwords. Each works once.
+//! Single-use links for invitations and password resets.
 
 use super::{Row, StoreError, Tx, api_tokens, users};
 use crate::{from_row, params};
@@ -6,23 +6,23 @@ use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::Timestamp;
 
-/// The purposes of links, as they are stored.
+/// The stored `purpose` of an invitation link.
 pub const INVITATION: &str = "invitation";
 pub const RESET: &str = "reset";
 
-/// An open link.
+/// An invitation or password reset link that has not been used.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
     pub organisation_id: OrganisationId,
     pub email: String,
-    /// The role of the invited person.
+    /// The role granted to the invited user.
     pub role: Role,
     pub created_by: UserId,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
 }
 
-/// Stores a link, and deletes earlier ones for the same address.
+/// Stores a link, replacing any earlier link with the same purpose and email address.
 pub async fn put(
     tx: &mut Tx,
     purpose: &str,
@@ -32,6 +32,7 @@ pub async fn put(
     const SQL: &str = "INSERT INTO links (token_hash, organisation_id, purpose, email, role,
             created_by, created_at, expires_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8)";
+
     forget(tx, link.organisation_id, purpose, &link.email).await?;
     let Link { organisation_id, email, role, created_by, created_at, expires_at } = link;
     let role = role.as_str();
@@ -48,7 +49,7 @@ pub async fn put(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Uses the link with this hash, which deletes it.
+/// Deletes and returns the unexpired link with this token hash.
 pub async fn take(
     tx: &mut Tx,
     purpose: &str,
@@ -61,7 +62,7 @@ pub async fn take(
     row.map(|row| read(&row)).transpose()
 }
 
-/// The open link with this hash. It stays usable.
+/// Looks up an unexpired link by token hash, without redeeming it.
 pub async fn find(
     tx: &mut Tx,
     purpose: &str,
@@ -73,7 +74,7 @@ pub async fn find(
     tx.fetch_optional(SQL, params![token_hash, purpose, now]).await?.as_ref().map(read).transpose()
 }
 
-/// Open invitations, by address.
+/// Returns the pending invitations, ordered by email address.
 pub async fn invitations(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -85,7 +86,7 @@ pub async fn invitations(
     tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
 }
 
-/// The address of the person who made a link, also through one of their API tokens.
+/// Returns the email address of the user who created a link, either directly or with an API token.
 pub async fn author(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreError> {
     let token_id = ApiTokenId::from_uuid(link.created_by.as_uuid());
     let token = api_tokens::get(tx, link.organisation_id, token_id).await?;
@@ -93,7 +94,7 @@ pub async fn author(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreErr
     Ok(users::get(tx, link.organisation_id, person).await?.map(|user| user.email))
 }
 
-/// Deletes the links for an address. Returns whether there was one.
+/// Deletes the links with this purpose and email address. Returns whether any existed.
 pub async fn forget(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,7 +1,7 @@
-//! Refresh tokens, in families.
+//! Storage for rotating refresh tokens.
 //!
-//! A sign-in starts a family. Using a token marks it as used and adds the next one. If a used token
-//! appears again, its family ends, together with the access tokens that name it.
+//! Each sign-in starts a token family. Redeeming a token marks it as used and issues its successor.
+//! If a used token is presented again, the whole family is revoked, along with its access tokens.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -16,14 +16,14 @@ pub struct LoginSession {
     pub id: SessionId,
     pub family: SessionId,
     pub user: UserId,
-    /// The user's generation when the family began.
+    /// The value of the user's generation counter at sign-in.
     pub generation: i64,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
     pub used_at: Option<Timestamp>,
     pub revoked_at: Option<Timestamp>,
-    /// The name that the browser or program gave at the sign-in. Later tokens of the family have
-    /// none.
+    /// The name that the browser or client reported at sign-in. Only set on the first token in a
+    /// family.
     pub client: Option<String>,
 }
 
@@ -36,6 +36,7 @@ pub async fn insert(
     const SQL: &str = "INSERT INTO sessions (organisation_id, id, family_id, user_id, token_hash,
             generation, created_at, expires_at, used_at, revoked_at, client)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)";
+
     let values = params![
         session.organisation,
         session.id,
@@ -52,18 +53,18 @@ pub async fn insert(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The result of using a token.
+/// The result of redeeming a refresh token.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Use {
-    /// The first use. The token is now used.
+    /// The token was valid and is now marked as used.
     First(LoginSession),
-    /// It was used before. The caller must end its family.
+    /// The token had already been used, so the caller must revoke its family.
     Again(LoginSession),
-    /// It is unknown, expired or revoked.
+    /// The token is unknown, expired or revoked.
     Refused,
 }
 
-/// Uses the token with this hash. If two requests use it at once, only one is the first.
+/// Redeems a refresh token. If two requests race, only one is accepted.
 pub async fn spend(tx: &mut Tx, token_hash: Vec<u8>, now: Timestamp) -> Result<Use, StoreError> {
     const SPEND: &str = "UPDATE sessions SET used_at = $2
         WHERE token_hash = $1 AND used_at IS NULL AND revoked_at IS NULL AND expires_at > $2
@@ -71,9 +72,11 @@ pub async fn spend(tx: &mut Tx, token_hash: Vec<u8>, now: Timestamp) -> Result<U
             used_at, revoked_at, client";
     const LOOK: &str = "SELECT organisation_id, id, family_id, user_id, generation, created_at,
             expires_at, used_at, revoked_at, client FROM sessions WHERE token_hash = $1";
+
     if let Some(row) = tx.fetch_optional(SPEND, params![token_hash.clone(), now]).await? {
         return Ok(Use::First(read(&row)?));
     }
+
     let Some(row) = tx.fetch_optional(LOOK, params![token_hash]).await? else {
         return Ok(Use::Refused);
     };
@@ -81,7 +84,7 @@ pub async fn spend(tx: &mut Tx, token_hash: Vec<u8>, now: Timestamp) -> Result<U
     Ok(if session.used_at.is_some() { Use::Again(session) } else { Use::Refused })
 }
 
-/// Ends a family, with all its refresh tokens and access tokens.
+/// Revokes a token family, invalidating all of its refresh and access tokens.
 pub async fn end_family(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -93,7 +96,7 @@ pub async fn end_family(
     tx.execute(SQL, params![organisation, family, now]).await.map(drop)
 }
 
-/// Ends every session of a person but `kept`. Returns how many tokens were revoked.
+/// Revokes all of a user's sessions except `current_family`. Returns the number of tokens revoked.
 pub async fn end_others(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -106,7 +109,7 @@ pub async fn end_others(
     tx.execute(SQL, params![organisation, user, kept, now]).await
 }
 
-/// A session as its person sees it.
+/// An active session, as shown to its user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
     pub family: SessionId,
@@ -115,7 +118,7 @@ pub struct Standing {
     pub client: Option<String>,
 }
 
-/// The active sessions of a person, the latest first.
+/// Returns a user's active sessions, most recently used first.
 pub async fn of_user(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -134,7 +137,7 @@ pub async fn of_user(
         .collect()
 }
 
-/// The role and generation of a person, if the family is still active.
+/// Returns the user's role and generation counter, or `None` if the session is no longer active.
 pub async fn standing(
     tx: &mut Tx,
     organisation: OrganisationId,

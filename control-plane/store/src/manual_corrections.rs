@@ -1,4 +1,4 @@
-//! Corrections of uptime by people. They refer to monitors by id.
+//! Storage for manual uptime corrections, which reference monitors by ID.
 
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text, listed_id, rows_text};
 use crate::{from_row, params};
@@ -9,7 +9,7 @@ use hyperverge_control_core::uptime::ManualCorrection;
 use serde_json::json;
 use std::ops::Range;
 
-/// A correction, with the selection of its request.
+/// An uptime correction, with the monitor names and labels that it was requested for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredCorrection {
     pub correction: ManualCorrection,
@@ -30,7 +30,7 @@ pub const CORRECTIONS: Table<StoredCorrection> = Table {
     insert: "INSERT INTO manual_corrections (organisation_id, id, kind, starts_at, ends_at, reason,
             monitors, labels, monitor_count, created_by, created_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
-    // A correction never changes.
+    // Corrections are immutable, so there is no update statement.
     update: "",
     read: |row| {
         Ok(from_row!(row => StoredCorrection {
@@ -41,7 +41,7 @@ pub const CORRECTIONS: Table<StoredCorrection> = Table {
     },
 };
 
-/// Applies a correction to these monitors.
+/// Associates a correction with the given monitors.
 pub async fn attach(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -71,8 +71,8 @@ pub async fn delete(
     Ok(())
 }
 
-/// The corrections that touch `range`, in order, once for each of these monitors that has them, with
-/// the labels that they select.
+/// Returns `(monitor ID, correction, label selector)` for each of the monitors' corrections that
+/// overlap `range`, ordered by start time.
 pub(super) async fn of_monitors(
     tx: &mut Tx,
     organisation: OrganisationId,

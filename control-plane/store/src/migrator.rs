@@ -1,6 +1,7 @@
-//! The migrations of each database, which `build.rs` embeds.
+//! Schema migrations for each database, embedded by `build.rs`.
 //!
-//! sqlx's macro does the same, but compiles sqlx, SQLite and sixty more crates a second time.
+//! This avoids `sqlx::migrate!`, which would compile sqlx, SQLite and about 60 other crates a
+//! second time.
 
 use sqlx::SqlStr;
 use sqlx::migrate::{Migration, MigrationType, Migrator};

@@ -1,4 +1,4 @@
-//! The names and labels that monitors had in the past.
+//! Loads the history of monitor names and labels.
 
 use super::{Dialect, StoreError, Tx};
 use crate::{from_row, limits, params};
@@ -8,8 +8,11 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Leaves out revisions that changed neither name nor labels. At the limit, the monitors with the
-/// most changes lose their oldest ones.
+/// Builds the name history query, which skips revisions that changed neither the name nor the
+/// labels.
+///
+/// If the row limit is reached, the oldest entries of the most frequently changed monitors are
+/// dropped.
 macro_rules! select {
     ($spec:literal, $these:literal) => {
         concat!(
@@ -35,7 +38,7 @@ macro_rules! select {
     };
 }
 
-/// The names and labels of these monitors within `range`, in order.
+/// Returns the names and labels that each monitor had during `range`, oldest first.
 pub async fn identities(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -44,11 +47,13 @@ pub async fn identities(
 ) -> Result<BTreeMap<MonitorId, Vec<Identity>>, StoreError> {
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!("r.open_spec", "IN (SELECT unhex(value) FROM json_each($4))"),
-        // PostgreSQL refuses JSON with a NUL, which a check may send. Names and labels have none.
+        // PostgreSQL rejects JSON containing NUL, which may appear in a check's payload. Replacing
+        // it is safe, because names and labels never contain NUL.
         Dialect::Postgres => {
             select!(r"CAST(REPLACE(r.open_spec, E'\\u0000', E'\\u0001') AS json)", "= ANY($4)")
         }
     };
+
     let values = params![organisation, range.start, range.end, ids, limits::PAST_IDENTITIES];
     let mut found: BTreeMap<MonitorId, Vec<Identity>> = BTreeMap::new();
     for row in tx.fetch_all(sql, values).await?.iter().rev() {

@@ -1,7 +1,7 @@
-//! Step 1: monitors, and every specification they ever had.
+//! Storage for monitors and their revisions (step 1 of the pipeline).
 //!
-//! A new monitor also gets its first revision and a row in `monitor_states`. Lock that row to
-//! change its verdict. A revision keeps its secrets only while an agent may need them.
+//! Creating a monitor also creates its first revision and a `monitor_states` row, which must be
+//! locked to change the verdict. A revision's secrets are kept only while an agent may need them.
 
 use super::specs::{self, Stored};
 use super::{Row, StoreError, Tx, assignments, listed_bytes, listed_id, rows_text};
@@ -14,30 +14,30 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// How many of the newest deleted monitors are searched for a name.
+/// Maximum number of recently deleted monitors to scan when looking up a name.
 const DELETED_MONITORS: i64 = 10_000;
 
 /// A stored monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Monitor {
     pub id: MonitorId,
-    /// Starts at 1. Each change raises it.
+    /// Revision number, starting at 1 and incremented on each change.
     pub revision: i64,
-    /// The specification with a marker in place of each secret.
+    /// The specification, with each secret replaced by a placeholder.
     pub spec: MonitorSpec,
-    /// The complete specification, encrypted; `None` if it has no secrets.
+    /// The encrypted full specification, or `None` if it contains no secrets.
     pub sealed_spec: Option<Vec<u8>>,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
     pub verdict: String,
-    /// `None` while nothing fails.
+    /// The scope of the current failure, or `None` if no region is failing.
     pub scope: Option<String>,
-    /// The source whose files describe it.
+    /// The configuration source that manages this monitor as code, if any.
     pub source: Option<String>,
 }
 
 impl Monitor {
-    /// The specification with its secrets.
+    /// Returns the specification with its secrets decrypted.
     pub fn whole_spec(
         &self,
         keys: &Keys,
@@ -73,7 +73,7 @@ struct Revision {
     filled: Option<Vec<u8>>,
 }
 
-/// Stores revisions, and has their monitors planned.
+/// Stores revisions and queues their monitors for planning.
 async fn add_revisions(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -85,11 +85,13 @@ async fn add_revisions(
         "INSERT INTO monitor_revisions
             (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
         SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
+
     let unplanned: Vec<_> = revisions.iter().map(|it| (it.monitor_id, it.number)).collect();
     let rows = revisions.into_iter().map(|it| {
         let (id, filled) = (listed_id(it.monitor_id), it.filled.map(listed_bytes));
         json!({ "id": id, "revision": it.number, "spec": it.open, "filled": filled })
     });
+
     tx.execute(sql, params![organisation, rows_text(rows), now, are_deleted]).await?;
     assignments::add_unplanned(tx, organisation, &unplanned).await
 }
@@ -106,7 +108,7 @@ pub async fn insert(
     insert_all(tx, keys, organisation, &[(id, spec)], now).await
 }
 
-/// Like [`insert`], for any number.
+/// Batch version of [`insert`].
 pub async fn insert_all(
     tx: &mut Tx,
     keys: &Keys,
@@ -121,6 +123,7 @@ pub async fn insert_all(
     let states = crate::listed!(tx, "$2", [id uuid],
         "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, since)
         SELECT $1, l.id, 1, 'unknown', $3 FROM listed l");
+
     let (mut rows, mut revisions) = (Vec::new(), Vec::new());
     for &(id, spec) in monitors {
         let Stored { open, sealed, filled } =
@@ -131,13 +134,14 @@ pub async fn insert_all(
         }));
         revisions.push(Revision { monitor_id: id, number: 1, open, filled });
     }
+
     tx.execute(sql, params![organisation, rows_text(rows.into_iter()), now]).await?;
     let ids = monitors.iter().map(|(id, _)| json!({ "id": listed_id(*id) }));
     tx.execute(states, params![organisation, rows_text(ids), now]).await?;
     add_revisions(tx, organisation, revisions, false, now).await
 }
 
-/// One monitor.
+/// Looks up a monitor by ID.
 pub async fn get(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -148,7 +152,7 @@ pub async fn get(
     row.map(|row| read(&row)).transpose()
 }
 
-/// The monitor with this name.
+/// Looks up a monitor by name.
 pub async fn by_name(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -159,7 +163,7 @@ pub async fn by_name(
     row.map(|row| read(&row)).transpose()
 }
 
-/// Locks a monitor until the commit, so that nobody else changes it after it was read.
+/// Loads a monitor and locks it against concurrent changes until the transaction ends.
 pub async fn lock(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -171,7 +175,7 @@ pub async fn lock(
     get(tx, organisation, id).await
 }
 
-/// Locks these monitors in the order of their ids. Returns id and name of those that exist.
+/// Locks monitors in ID order, and returns the ID and name of each monitor that exists.
 pub async fn lock_all(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -185,7 +189,7 @@ pub async fn lock_all(
     rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
 }
 
-/// A page of monitors by name, after `after`.
+/// Returns a page of monitors in name order, starting after the name `after`.
 pub async fn page(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -197,14 +201,15 @@ pub async fn page(
     rows.iter().map(read).collect()
 }
 
-/// The monitors with these ids, by name.
+/// Returns the monitors with the given IDs, ordered by name.
 pub async fn these(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<Vec<Monitor>, StoreError> {
-    // With the plain name, SQLite would read all monitors in the order of its index. With joins,
-    // PostgreSQL would read all states for each monitor until it has statistics of a large apply.
+    // Ordering by `name || ''` stops SQLite from scanning the whole name index. Subqueries are used
+    // instead of joins because, until its statistics catch up with a large apply, PostgreSQL would
+    // scan all states for each monitor.
     let sql = crate::among!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
             (SELECT verdict FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS verdict,
             (SELECT scope FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS scope,
@@ -215,7 +220,7 @@ pub async fn these(
     rows.iter().map(read).collect()
 }
 
-/// The ids and names of the monitors that name a region, by name.
+/// Returns the ID and name of each monitor that explicitly lists `region`, ordered by name.
 pub async fn naming_region(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -224,7 +229,7 @@ pub async fn naming_region(
     naming(tx, organisation, region, |spec| &spec.regions).await
 }
 
-/// The ids and names of the monitors that notify a channel, by name.
+/// Returns the ID and name of each monitor that notifies `channel`, ordered by name.
 pub async fn naming_channel(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -239,10 +244,11 @@ async fn naming(
     wanted: &str,
     list: fn(&MonitorSpec) -> &Vec<String>,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
-    // LIKE finds candidates, and the specification decides, because a label may have the same text.
-    // A name has no character that LIKE treats as a pattern.
+    // `LIKE` only finds candidates, because a label may contain the same string, so each
+    // specification is checked below. Names never contain `LIKE` wildcards.
     const SQL: &str = "SELECT id, name, open_spec FROM monitors
         WHERE organisation_id = $1 AND open_spec LIKE $2 ORDER BY name";
+
     let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{wanted}\"%")]).await?;
     let mut names = Vec::new();
     for row in &rows {
@@ -253,7 +259,7 @@ async fn naming(
     Ok(names)
 }
 
-/// Whether the monitor exists or existed.
+/// Returns `true` if the monitor exists or has been deleted.
 pub async fn existed(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -264,14 +270,14 @@ pub async fn existed(
     Ok(tx.fetch_optional(SQL, params![organisation, id]).await?.is_some())
 }
 
-/// How many monitors an organisation has.
+/// Returns the number of monitors in an organisation.
 pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS monitors FROM monitors WHERE organisation_id = $1";
     let row = tx.fetch_optional(SQL, params![organisation]).await?;
     row.map_or(Ok(0), |row| row.get("monitors"))
 }
 
-/// How many monitors follow this one, itself included, in the order of organisations and ids.
+/// Counts the monitors whose `(organisation ID, monitor ID)` key is at or after the given key.
 pub async fn count_from(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -300,25 +306,28 @@ pub async fn replace(
         WHERE organisation_id = $1 AND id = $2";
     const RETARGET: &str =
         "UPDATE monitors SET target_revision = $3 WHERE organisation_id = $1 AND id = $2";
-    // Stored specifications have markers in place of secrets.
+
+    // Redact before comparing, because the stored specification is redacted too.
     let shown = hyperverge_control_core::secrets::redact(spec);
     if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_target_of(&shown)) {
         tx.execute(RETARGET, params![organisation, id, revision]).await?;
         let series = super::series::of_monitor(tx, organisation, id, None).await?;
         super::latency::bands::mark(tx, series.iter().map(|it| it.id).collect()).await?;
     }
+
     let Stored { open, sealed, filled } = specs::store(tx, keys, (organisation, id), spec).await?;
     let (name, enabled) = (&spec.name, spec.enabled);
     let values = params![organisation, id, name, revision, &open, sealed, enabled, now];
     tx.execute(SQL, values).await?;
+
     super::states::reconsider(tx, organisation, vec![id]).await?;
     super::alerts::marks::monitor(tx, organisation, id).await?;
     let revisions = vec![Revision { monitor_id: id, number: revision, open, filled }];
     add_revisions(tx, organisation, revisions, false, now).await
 }
 
-/// Deletes a monitor and its present state. Results, incidents and revisions stay, so that people
-/// can still look them up.
+/// Deletes a monitor and its current state. Its results, incidents and revisions are kept so that
+/// users can still view them.
 pub async fn delete(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -328,7 +337,7 @@ pub async fn delete(
     delete_all(tx, organisation, std::slice::from_ref(monitor), now).await
 }
 
-/// Like [`delete`], for any number.
+/// Batch version of [`delete`].
 pub async fn delete_all(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -354,6 +363,7 @@ pub async fn delete_all(
     ] {
         tx.execute(sql, params![organisation, ids.clone()]).await?;
     }
+
     let mut revisions = Vec::new();
     for monitor in monitors {
         let (number, open) = (monitor.revision + 1, super::json_text("open_spec", &monitor.spec)?);
@@ -362,8 +372,10 @@ pub async fn delete_all(
     add_revisions(tx, organisation, revisions, true, now).await
 }
 
-/// The newest specification of these monitors, also of deleted ones. One that only a newer version
-/// can read is left out, so that it does not block notifications.
+/// Returns the latest specification of each monitor, including deleted monitors.
+///
+/// Specifications that only a newer release can parse are skipped, so that they don't block
+/// notifications.
 pub async fn newest_specs(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -375,6 +387,7 @@ pub async fn newest_specs(
                     AND n.monitor_id = r.monitor_id)
             AND r.monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
+
     let mut specs = BTreeMap::new();
     for row in &rows {
         if let Ok(spec) = specs::read(row) {
@@ -384,7 +397,7 @@ pub async fn newest_specs(
     Ok(specs)
 }
 
-/// The ids of the monitors with these names.
+/// Resolves monitor names to IDs.
 pub async fn ids_of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -396,7 +409,7 @@ pub async fn ids_of(
     rows.iter().map(|row| Ok((row.get("name")?, row.get("id")?))).collect()
 }
 
-/// The id and the revision of these monitors.
+/// Returns `(name, (ID, revision))` for each of the given monitors.
 pub async fn revisions_by_name(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -408,7 +421,8 @@ pub async fn revisions_by_name(
     tx.fetch_as(sql, params![organisation, ids], read).await
 }
 
-/// The ids of the monitors that were last deleted under these names, at `since` or later.
+/// Resolves names to the most recently deleted monitor with each name, ignoring deletions before
+/// `since`.
 pub async fn deleted_ids_of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -421,6 +435,7 @@ pub async fn deleted_ids_of(
     if names.is_empty() {
         return Ok(found);
     }
+
     for row in &tx.fetch_all(SQL, params![organisation, since, DELETED_MONITORS]).await? {
         if let Some(spec) = specs::read(row).ok().filter(|spec| names.contains(&spec.name)) {
             found.entry(spec.name).or_insert(row.get("monitor_id")?);
@@ -429,7 +444,7 @@ pub async fn deleted_ids_of(
     Ok(found)
 }
 
-/// Every enabled monitor that this version can read.
+/// Returns all enabled monitors whose specification this release can parse.
 pub async fn enabled(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -438,7 +453,7 @@ pub async fn enabled(
     enabled_of(tx, organisation, ids).await
 }
 
-/// The enabled ones of these monitors.
+/// Loads the given monitors, skipping any that are disabled.
 pub async fn enabled_of(
     tx: &mut Tx,
     organisation: OrganisationId,

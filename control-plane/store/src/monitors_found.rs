@@ -1,8 +1,8 @@
-//! Finds monitors that match a filter, by name.
+//! Searches for monitors that match a filter, in name order.
 //!
-//! Verdict and name are columns. Kind, target, labels and regions are in the readable
-//! specification, which has no secrets. It is read in steps of [`MONITORS_SEARCHED`] until the page
-//! is full.
+//! The verdict and name are table columns. The kind, target, labels and regions are only in the
+//! redacted specification, so monitors are scanned in batches of [`MONITOR_SEARCH_BATCH_SIZE`]
+//! until the page is full.
 
 use super::monitors::{self, Monitor};
 use super::regions::Region;
@@ -16,16 +16,16 @@ use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// What a monitor must match. `None` and empty fields match every monitor.
+/// Criteria for searching monitors. Fields that are `None` or empty match every monitor.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
-    /// Part of the name, the title, the target or a label's value, in any case.
+    /// A case-insensitive substring of the name, title, target or any label value.
     pub text: Option<String>,
-    /// Labels, each with a value or with any.
+    /// Required labels. A value of `None` matches any value.
     pub labels: Vec<(String, Option<String>)>,
     pub kind: Option<Kind>,
     pub state: Option<State>,
-    /// The monitor is checked from this region.
+    /// Only match monitors that are checked from this region.
     pub region: Option<Region>,
 }
 
@@ -36,12 +36,12 @@ pub enum State {
     Degraded,
     Down,
     Unknown,
-    /// Disabled. The other states are those of enabled monitors.
+    /// The monitor is disabled. All other states apply only to enabled monitors.
     Paused,
 }
 
 impl State {
-    /// Every state with its name in the API.
+    /// Every state, paired with its name in the API.
     pub const ALL: [(&str, Self); 5] = [
         ("up", Self::Up),
         ("degraded", Self::Degraded),
@@ -55,7 +55,7 @@ impl State {
     }
 }
 
-/// The parts of a specification that a filter compares.
+/// The fields of a monitor specification that filters match against.
 #[derive(Deserialize)]
 struct Searched {
     #[serde(default)]
@@ -67,7 +67,7 @@ struct Searched {
     labels: BTreeMap<String, String>,
 }
 
-/// A page of the monitors that match, after the name `after`.
+/// Returns a page of matching monitors, starting after the name `after`.
 pub async fn page(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -79,7 +79,7 @@ pub async fn page(
     monitors::these(tx, organisation, found.into_iter().map(|(id, _)| id).collect()).await
 }
 
-/// Like [`page`], with only the id and the name of each monitor.
+/// Like [`list_page`], but returns only each monitor's ID and name.
 pub async fn names(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -93,6 +93,7 @@ pub async fn names(
         WHERE m.organisation_id = $1 AND m.name > $2
             AND ($3 = '' OR ($3 = 'paused' AND NOT m.enabled) OR (s.verdict IN ($3, $5) AND m.enabled))
         ORDER BY m.name LIMIT $4";
+
     let state = filter.state.map_or("", State::as_str);
     let is_affected = matches!(filter.state, Some(State::Up | State::Unknown));
     let behind = match is_affected {
@@ -100,9 +101,10 @@ pub async fn names(
         false => Behind::default(),
     };
     let stored = if behind.is_empty() { state } else { State::Up.as_str() };
+
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
     let (mut after, mut found) = (after.to_owned(), Vec::new());
-    // Without a filter, the first monitors fill the page.
+    // Start with a batch of one page, which is enough if every monitor matches.
     let mut step = i64::try_from(wanted).unwrap_or(i64::MAX).min(MONITORS_SEARCHED);
     loop {
         let values = params![organisation, &after, state, step, stored];
@@ -116,6 +118,7 @@ pub async fn names(
                 found.push((id, after.clone()));
             }
         }
+
         let read = i64::try_from(rows.len()).unwrap_or(i64::MAX);
         if found.len() == wanted || read < step {
             return Ok(found);
@@ -124,7 +127,7 @@ pub async fn names(
     }
 }
 
-/// Whether `labels` match [`Filter::labels`].
+/// Returns `true` if `labels` contains all `required` labels. See [`Filter::labels`].
 pub fn has_labels(labels: &BTreeMap<String, String>, wanted: &[(String, Option<String>)]) -> bool {
     wanted.iter().all(|(label, value)| {
         labels.get(label).is_some_and(|given| value.as_ref().is_none_or(|value| value == given))
@@ -132,14 +135,14 @@ pub fn has_labels(labels: &BTreeMap<String, String>, wanted: &[(String, Option<S
 }
 
 impl Filter {
-    /// Whether the filter matches every monitor.
+    /// Returns `true` if the filter has no criteria and so matches every monitor.
     pub fn is_empty(&self) -> bool {
         let Self { text, labels, kind, state, region } = self;
         let any = text.is_some() || kind.is_some() || state.is_some() || region.is_some();
         !any && labels.is_empty()
     }
 
-    /// `text` is in lower case.
+    /// Returns `true` if the monitor in `row` matches. `text` must already be lowercase.
     fn matches(&self, row: &Row, name: &str, text: Option<&str>) -> Result<bool, StoreError> {
         if self.labels.is_empty()
             && self.kind.is_none()
@@ -148,6 +151,7 @@ impl Filter {
         {
             return Ok(true);
         }
+
         let spec: Searched = row.json("open_spec")?;
         let holds = |part: &str| text.is_none_or(|text| part.to_lowercase().contains(text));
         Ok(self.kind.is_none_or(|kind| kind == spec.kind)
@@ -161,7 +165,8 @@ impl Filter {
 }
 
 impl Searched {
-    /// `*` stands for the regions that have had an agent and are neither retired nor private.
+    /// Returns `true` if the monitor runs in `region`. The wildcard `*` matches any region that has
+    /// had an agent and is neither retired nor private.
     fn is_checked_from(&self, region: &Region) -> bool {
         let in_use = region.first_agent_at.is_some() && region.retired_at.is_none();
         self.regions

@@ -1,16 +1,17 @@
-//! Finds resources by their names, for paths and for files.
+//! Resolves the resource names used in URL paths and configuration files.
 
 use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_protocol::names::to_slug;
 
-/// The statements for one kind of resource. `$1` is the organisation.
+/// Queries that map between names and IDs for one resource type. In each query, `$1` is the
+/// organisation ID.
 #[derive(Debug)]
 pub struct Names {
     id: &'static str,
     name: &'static str,
-    /// Converts a name as people write it to the stored one.
+    /// Normalises a user-supplied name to its stored form.
     normal: fn(&str) -> String,
 }
 
@@ -35,7 +36,7 @@ pub const STATUS_PAGES: Names = names!("status_pages", "name", slug);
 pub const REGIONS: Names = names!("regions", "name", slug);
 pub const SECRETS: Names = names!("secrets", "lower_name", lower);
 pub const PEOPLE: Names = names!("users", "email", lower);
-/// Their names may repeat. The one that ends last has the name.
+/// Maintenance window names need not be unique. A name resolves to the window that ends last.
 pub const MAINTENANCE_WINDOWS: Names = Names {
     id: "SELECT id FROM suppressions WHERE organisation_id = $1 AND text = $2
         AND kind = 'maintenance' ORDER BY ends_at DESC, id DESC LIMIT 1",
@@ -51,14 +52,15 @@ fn lower(name: &str) -> String {
 }
 
 impl Names {
-    /// The id of the resource with this name.
+    /// Returns the ID of the resource with the given name.
     pub async fn id<I: Id>(
         &self,
         tx: &mut Tx,
         organisation: OrganisationId,
         name: &str,
     ) -> Result<Option<I>, StoreError> {
-        // PostgreSQL refuses a text with a zero byte.
+        // Skip the query for names with control characters, because PostgreSQL rejects strings
+        // containing NUL.
         if name.contains(char::is_control) {
             return Ok(None);
         }
@@ -66,7 +68,7 @@ impl Names {
         row.map(|row| row.get("id").map(I::from_uuid)).transpose()
     }
 
-    /// The name of the resource with this id.
+    /// Returns the name of the resource with the given ID.
     pub async fn name(
         &self,
         tx: &mut Tx,

@@ -1,10 +1,11 @@
-//! What a notification depends on besides its incident.
+//! Loads data for notifications that is not stored on the incident.
 
 use super::{StoreError, Tx, monitors};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::subject::SubjectKind;
 
-/// The target of a monitor, or the last one of a deleted monitor; `None` for another subject.
+/// Returns a monitor's latest target, even if the monitor was deleted. Returns `None` if the
+/// subject is not a monitor.
 pub async fn target(
     tx: &mut Tx,
     organisation_id: OrganisationId,

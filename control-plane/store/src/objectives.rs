@@ -1,4 +1,4 @@
-//! The calculated states of objectives. `definitions.rs` has the objectives themselves.
+//! Storage for calculated SLO states. The SLO definitions are stored by `definitions`.
 
 use super::definitions::{self, Definition};
 use super::incidents::Incident;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 pub type StoredObjective = Definition<ObjectiveSpec>;
 
-/// The organisations that have an objective, or an open incident of a deleted one.
+/// Returns the organisations that have an SLO, or an open incident for a deleted SLO.
 pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM objectives
         UNION SELECT organisation_id FROM incidents
@@ -22,7 +22,8 @@ pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreErro
     tx.fetch_all(SQL, params![]).await?.iter().map(|row| row.get("organisation_id")).collect()
 }
 
-/// The states of these objectives that are fresh, and belong to their present revisions.
+/// Returns the calculated states of the given SLOs, omitting any that are stale or belong to an
+/// older revision.
 pub async fn states(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -53,7 +54,7 @@ pub async fn save_state(
         .map(drop)
 }
 
-/// The objectives that some of these incidents are about, by subject.
+/// Returns the specifications of the SLOs that the given incidents concern, keyed by subject ID.
 pub async fn of_incidents(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -64,6 +65,7 @@ pub async fn of_incidents(
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let sql = crate::among!(tx, "SELECT * FROM objectives WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
     rows.iter()
@@ -71,7 +73,7 @@ pub async fn of_incidents(
         .collect()
 }
 
-/// The ids and names of the objectives that notify this channel.
+/// Returns the ID and name of each SLO that notifies `channel`.
 pub async fn naming_channel(
     tx: &mut Tx,
     organisation: OrganisationId,

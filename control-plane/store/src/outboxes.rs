@@ -1,20 +1,22 @@
-//! Every table in which a message waits. A restore lists them all, and sends none.
+//! Lists every table that queues outgoing messages, so that a restore can report and cancel unsent
+//! messages instead of sending them.
 
 use super::{Row, StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::time::Timestamp;
 
-/// A table with messages that wait.
+/// A table that queues outgoing messages.
 #[derive(Debug)]
 pub struct Outbox {
     pub table: &'static str,
-    /// Selects the columns of [`Unsent`] for each message.
+    /// SQL that selects each pending message as an [`UnsentMessage`].
     waiting: &'static str,
-    /// Ends them. It must name `$1`, the time, and `$2`, the reason.
+    /// SQL that cancels all pending messages. It must reference both `$1` (the current time) and
+    /// `$2` (the reason).
     end: &'static str,
 }
 
-/// A test requires a row here for each table that counts `attempts`.
+/// All outbox tables. A test checks that every table with an `attempts` column is listed here.
 pub const OUTBOXES: [Outbox; 4] = [
     Outbox {
         table: "deliveries",
@@ -55,19 +57,20 @@ pub const OUTBOXES: [Outbox; 4] = [
     },
 ];
 
-/// A message that waits.
+/// A queued message that has not been sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unsent {
-    /// `opened`, `widened` or `resolved` for an incident, `update` for a post, and `report`.
+    /// The message type: `opened`, `widened` or `resolved` for incidents, `update` for status
+    /// posts, or `report`.
     pub kind: String,
-    /// What it is about.
+    /// Name of the incident subject, status post or report schedule.
     pub subject: String,
-    /// Its channel and recipient; `None` if there was no delivery yet.
+    /// The channel and recipient, or `None` if no delivery has been created yet.
     pub to: Option<(String, String)>,
     pub created_at: Timestamp,
 }
 
-/// The messages of all outboxes, the oldest first.
+/// Returns the pending messages from all outboxes, oldest first.
 pub async fn waiting(tx: &mut Tx) -> Result<Vec<Unsent>, StoreError> {
     let mut all = Vec::new();
     for outbox in &OUTBOXES {
@@ -77,7 +80,7 @@ pub async fn waiting(tx: &mut Tx) -> Result<Vec<Unsent>, StoreError> {
     Ok(all)
 }
 
-/// Ends every message that waits. Deliveries become dead letters, which only people resend.
+/// Cancels all pending messages. Deliveries become dead letters that can only be replayed manually.
 pub async fn end_all(tx: &mut Tx, why: &str, now: Timestamp) -> Result<(), StoreError> {
     const FOR_GOOD: &str =
         "UPDATE deliveries SET revivals = 0 WHERE state = 'dead' AND revivals > 0";

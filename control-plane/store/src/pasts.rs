@@ -1,4 +1,4 @@
-//! Reads the past of monitors for history, status pages, objectives and reports.
+//! Loads monitor uptime history for history views, status pages, SLOs and reports.
 
 use super::{
     StoreError, Tx, incidents, manual_corrections, monitor_names, record, specs, suppressions,
@@ -14,8 +14,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The past of these monitors within `range`, as far as results show it. One that has none may be
-/// missing.
+/// Returns each monitor's uptime history within `range`, truncated where its results end. Monitors
+/// with no history may be omitted.
 pub async fn read(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -28,9 +28,11 @@ pub async fn read(
         pasts.entry(id).or_default().record =
             marks.remove(&id).unwrap_or_default().timeline(&changes);
     }
+
     for (id, times) in suppressions::maintenance(tx, organisation, ids.to_vec(), range).await? {
         pasts.entry(id).or_default().maintenance = times;
     }
+
     let corrections =
         manual_corrections::of_monitors(tx, organisation, ids.to_vec(), range).await?;
     let labelled = corrections.iter().filter(|(.., labels)| !labels.is_empty());
@@ -42,18 +44,23 @@ pub async fn read(
         }
         None => BTreeMap::new(),
     };
+
     for (id, correction, labels) in corrections {
         let own = &mut pasts.entry(id).or_default().corrections;
-        match identities.get(&id).filter(|_| !labels.is_empty()) {
-            Some(identities) => own.extend(correction.while_labelled(&labels, identities)),
-            None => own.push(correction),
+        match identities.get(&id) {
+            Some(identities) if !labels.is_empty() => {
+                own.extend(correction.while_labelled(&labels, identities));
+            }
+            _ => own.push(correction),
         }
     }
+
     pasts.values_mut().for_each(|past| past.corrections.sort_by_key(|it| it.time.start));
     Ok(pasts)
 }
 
-/// Every monitor that has existed at `since` or later, with its names and labels from then on.
+/// Returns every monitor that existed at or after `since`, with its name and label history from
+/// that time.
 pub async fn known(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -67,6 +74,7 @@ pub async fn known(
         let (id, deleted_at) = (row.get("monitor_id")?, row.get("deleted_at")?);
         known.push(KnownMonitor { id, deleted_at, identities: Vec::new() });
     }
+
     for some in known.chunks_mut(IDENTITIES_READ) {
         let ids = some.iter().map(|it| it.id).collect();
         let mut found =
@@ -76,7 +84,7 @@ pub async fn known(
     Ok(known)
 }
 
-/// The specifications that these monitors had just before `until`.
+/// Returns the specification that each monitor had just before `until`.
 pub async fn specs_before(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -93,14 +101,15 @@ pub async fn specs_before(
     readable.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
 }
 
-/// The incidents that touch `range` and in which these monitors were down, the oldest first.
+/// Returns the incidents overlapping `range` in which each monitor was down, oldest first.
 pub async fn outage_incidents(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: &[MonitorId],
     range: &Range<Timestamp>,
 ) -> Result<BTreeMap<MonitorId, Vec<OutageIncident>>, StoreError> {
-    // `+ 0` keeps SQLite from reading all incidents of the organisation by their starts.
+    // The `+ 0` stops SQLite from scanning all of the organisation's incidents through the start
+    // time index.
     let sql = crate::among!(tx, "SELECT i.id, i.subject_id, i.started_at, i.acknowledged_at, i.cause, i.details,
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
             (i.paged OR i.group_id IS NOT NULL) AS is_notified,
@@ -112,6 +121,7 @@ pub async fn outage_incidents(
             AND EXISTS (SELECT 1 FROM incident_events e
                 WHERE e.organisation_id = $1 AND e.incident_id = i.id AND e.verdict = 'down')
             AND i.subject_id ", texts "$4", " ORDER BY i.subject_id, i.id");
+
     let subjects = Vec::from_iter(ids.iter().map(MonitorId::to_string));
     let mut found: BTreeMap<MonitorId, Vec<OutageIncident>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation, range.start, range.end, subjects]).await? {

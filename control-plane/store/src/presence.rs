@@ -1,4 +1,5 @@
-//! When gateways were running to receive results, and the API to receive the reports of jobs.
+//! Records when gateways and API servers were running, and so able to receive results and heartbeat
+//! pings.
 
 use super::{Row, StoreError, Tx, leases};
 use crate::{from_row, params};
@@ -8,14 +9,17 @@ use hyperverge_control_core::liveness::{self, Listener, PAUSE_MS};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::ops::Range;
 
-/// How many rows are read. Each start of a process adds one, and so does each pause.
+/// Maximum number of uptime periods to load. A new period begins on each process start and after
+/// each pause.
 const RUNS: i64 = 10_000;
-/// How far back it matters since when gateways are running, ms.
+/// How far back to load gateway uptime periods.
 const RECENT_MS: TimeDelta = TimeDelta::from_days(1);
 const DELAY: &str = "delayed_heartbeats";
 
-/// Stores that this run of a service works at `now`. After a pause, or if the clock was set back,
-/// its time starts again. Then this returns when any run of the service was last heard.
+/// Records that a service instance is alive at `now`.
+///
+/// After a pause, or if the clock went backwards, this starts a new uptime period and returns when
+/// any instance of the service was last alive. Otherwise it returns `None`.
 pub async fn hear(
     tx: &mut Tx,
     role: Role,
@@ -28,36 +32,38 @@ pub async fn hear(
         "SELECT MAX(heard_at) AS at FROM presence WHERE role = $1 AND heard_at <= $2";
     const BEGIN: &str = "INSERT INTO presence (role, run, since, heard_at) VALUES ($1, $2, $3, $3)
         ON CONFLICT (role, run, since) DO UPDATE SET heard_at = excluded.heard_at";
+
     if tx.execute(GO_ON, params![role.as_str(), run, now, PAUSE_MS]).await? > 0 {
         return Ok(None);
     }
+
     let last = tx.fetch_optional(LAST, params![role.as_str(), now + PAUSE_MS]).await?;
     tx.execute(BEGIN, params![role.as_str(), run, now]).await?;
     last.map_or(Ok(None), |row| row.get("at"))
 }
 
-/// Stores that a gateway has heartbeats which it could not write yet.
+/// Records that a gateway has received agent heartbeats that it has not yet been able to write.
 pub async fn note_delay(tx: &mut Tx) -> Result<(), StoreError> {
     leases::stamp(tx, DELAY).await
 }
 
-/// The later of `since` and the last delay of heartbeats.
+/// Returns the later of `since` and the last time that heartbeat writes were delayed.
 pub async fn undelayed_since(
     tx: &mut Tx,
     since: Timestamp,
     now: Timestamp,
 ) -> Result<Timestamp, StoreError> {
-    // A time in the future comes from before the clock was set back.
+    // Ignore a future timestamp, which was written before the clock went backwards.
     let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + PAUSE_MS);
     Ok(delayed_at.map_or(since, |at| at.min(now).max(since)))
 }
 
-/// The recent runs of gateways.
+/// Returns the recent uptime periods of gateways.
 pub async fn listeners(tx: &mut Tx, now: Timestamp) -> Result<Vec<Listener>, StoreError> {
     runs(tx, Role::Gateway, now - RECENT_MS).await
 }
 
-/// The times after `since` in which no process ran the service, in order.
+/// Returns the periods after `since` in which no process was running `role`, oldest first.
 pub async fn absences(
     tx: &mut Tx,
     role: Role,
@@ -67,8 +73,10 @@ pub async fn absences(
     Ok(liveness::absences(&runs(tx, role, since).await?, now))
 }
 
-/// When gateways returned from an absence, if that was after `since`. While they are away, the
-/// control plane has only just started if the API has.
+/// Returns when the gateways last came back from downtime, if that was after `since`.
+///
+/// If no gateway is running, the API's downtime is used instead to determine whether the control
+/// plane has just started.
 pub async fn returned_at(
     tx: &mut Tx,
     since: Timestamp,
@@ -81,7 +89,7 @@ pub async fn returned_at(
     Ok(last.filter(|it| it.end > since && it.end - it.start > PAUSE_MS).map(|it| it.end))
 }
 
-/// The runs that ended after `since`, and the one before them.
+/// Returns the uptime periods that ended after `since`, plus the period immediately before them.
 async fn runs(tx: &mut Tx, role: Role, since: Timestamp) -> Result<Vec<Listener>, StoreError> {
     const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=
             COALESCE((SELECT MAX(heard_at) FROM presence WHERE role = $1 AND heard_at < $2), 0)

@@ -1,4 +1,4 @@
-//! Logs what each transaction costs, if the log level has `transactions=trace`.
+//! Logs timings for each transaction when the log filter includes `transactions=trace`.
 
 use hyperverge_control_base::clock;
 use hyperverge_logging::tracing::{Level, enabled, trace};
@@ -6,7 +6,7 @@ use serde::Serialize;
 use std::panic::Location;
 use std::time::Instant;
 
-/// The costs of one transaction. Dropping it logs them.
+/// Timings for one transaction, which are logged on drop.
 #[derive(Debug)]
 pub(super) struct Profile {
     caller: &'static Location<'static>,
@@ -18,21 +18,22 @@ pub(super) struct Profile {
 
 #[derive(Debug, Serialize)]
 struct Statement {
-    /// Its values are never logged.
+    /// The SQL text. Bound parameters are never logged.
     sql: &'static str,
-    /// Read or changed.
+    /// Number of rows read or modified.
     rows: u64,
     seconds: f64,
 }
 
 impl Profile {
-    /// `caller` asks for a transaction. Returns `None` if nobody reads the result.
+    /// Starts profiling a transaction requested by `caller`. Returns `None` if transaction tracing
+    /// is disabled.
     pub(super) fn start(caller: &'static Location<'static>, writes: bool) -> Option<Box<Self>> {
         let asked = enabled!(target: "transactions", Level::TRACE).then(clock::monotonic)?;
         Some(Box::new(Self { caller, writes, asked, began: None, statements: Vec::new() }))
     }
 
-    /// The transaction has its connection, and on SQLite the writer's turn.
+    /// Records that the transaction has acquired its connection and, on SQLite, the write lock.
     pub(super) fn handle_begun(&mut self) {
         self.began = Some(clock::monotonic());
     }

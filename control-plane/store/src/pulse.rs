@@ -1,4 +1,4 @@
-//! Whether the control plane works, for the watchdog.
+//! Loads the control plane health indicators used by the watchdog.
 
 use super::{StoreError, Tx};
 use crate::params;
@@ -6,7 +6,8 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::watchdog::{LATE_MS, Pulse};
 
-/// Reads the state at `now`. The process checks its own outbox itself.
+/// Loads the health indicators at `now`. The outbox age is left at zero, because each process
+/// measures that itself.
 pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<Pulse, StoreError> {
     const SQL: &str = "SELECT
             (SELECT MAX(held_until) FROM leases
@@ -17,6 +18,7 @@ pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<Pulse, StoreError> {
                 WHERE state = 'enrolled' AND EXISTS (SELECT 1 FROM assignments
                     WHERE organisation_id = a.organisation_id AND agent_id = a.id
                         AND ended_at IS NULL)) AS reported_through";
+
     let values = params![OrganisationId::nil(), now, LATE_MS];
     let Some(row) = tx.fetch_optional(SQL, values).await? else { return Ok(Pulse::default()) };
     let until: Option<Timestamp> = row.get("scheduled_until")?;
@@ -30,7 +32,11 @@ pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<Pulse, StoreError> {
     })
 }
 
-/// A dead letter counts while its channel still fails, or is disabled during its incident.
+/// Returns `true` if a delivery is stuck and no channel has accepted a notification since it was
+/// created.
+///
+/// A dead letter counts as stuck while its channel is failing, or while the channel is disabled and
+/// the incident is open.
 async fn reaches_nobody(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const ACCEPTED: &str = "SELECT settled_at FROM deliveries
         WHERE settled_at IS NOT NULL AND state = 'delivered' ORDER BY settled_at DESC LIMIT 1";
@@ -41,6 +47,7 @@ async fn reaches_nobody(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError>
             AND (c.state = 'active' OR EXISTS (SELECT 1 FROM incidents i
                 WHERE i.organisation_id = d.organisation_id AND i.id = d.incident_id AND i.resolved_at IS NULL))
         LIMIT 1";
+
     let accepted = tx.fetch_optional(ACCEPTED, params![]).await?;
     let accepted_at: Timestamp =
         accepted.map_or(Ok(Timestamp::UNIX_EPOCH), |row| row.get("settled_at"))?;

@@ -1,7 +1,7 @@
-//! Finds what names a monitor, and renames the subjects of open incidents.
+//! Finds references to monitors by name, and propagates renames to open incidents.
 //!
-//! LIKE finds candidates, and the parsed row decides, because other texts may equal the name. A name
-//! has no character that LIKE treats as a pattern.
+//! `LIKE` only finds candidates, which must be parsed and checked because an unrelated string may
+//! equal the name. Names never contain `LIKE` wildcards.
 
 use super::status_pages::{STATUS_PAGES, StoredPage};
 use super::suppressions::{SILENCES, StoredSuppression};
@@ -12,17 +12,17 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// Stands for every name.
+/// A `LIKE` wildcard that matches any name.
 const ANY_NAME: &str = "%";
 
-/// The status pages, and the silences and maintenance windows that have not ended.
+/// Status pages, and unexpired silences and maintenance windows, that may reference a monitor.
 #[derive(Debug)]
 pub struct Candidates {
     pub pages: Vec<StoredPage>,
     pub suppressions: Vec<StoredSuppression>,
 }
 
-/// The rows that may name the monitor `name`, or without a name, any monitor.
+/// Returns the resources that may reference the monitor `name`, or any monitor if `name` is `None`.
 pub async fn candidates(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -33,9 +33,11 @@ pub async fn candidates(
         WHERE organisation_id = $1 AND parts LIKE $2 ORDER BY id LIMIT $3";
     const SUPPRESSIONS: &str = "SELECT * FROM suppressions
         WHERE organisation_id = $1 AND matchers LIKE $2 AND ends_at > $3 ORDER BY id LIMIT $4";
+
     let pattern = pattern(name.unwrap_or(ANY_NAME));
     let pages = tx.fetch_all(PAGES, params![organisation, &pattern, limits::STATUS_PAGES]).await?;
     let pages = pages.iter().map(STATUS_PAGES.read).collect::<Result<_, _>>()?;
+
     let limit = limits::SILENCES + limits::MAINTENANCE_WINDOWS;
     let rows = tx.fetch_all(SUPPRESSIONS, params![organisation, pattern, now, limit]).await?;
     Ok(Candidates {
@@ -44,7 +46,7 @@ pub async fn candidates(
     })
 }
 
-/// The other monitors that depend on the one with this name, as id and name, by name.
+/// Returns the ID and name of each monitor that depends on the named monitor, ordered by name.
 pub async fn dependents(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -62,7 +64,7 @@ pub async fn dependents(
     Ok(found)
 }
 
-/// The `depends_on` of each monitor that has one, by name.
+/// Returns the `depends_on` list of each monitor that has dependencies, keyed by monitor name.
 pub async fn parents(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -73,9 +75,11 @@ pub async fn parents(
     rows.iter().map(|row| specs::read(row).map(|spec| (spec.name, spec.depends_on))).collect()
 }
 
-/// Keeps these monitors from being renamed or deleted until the commit, because a rename cannot see
-/// a reference that is not committed. Pass only new references: a rename locks the rows of stored
-/// ones, and the two would wait for each other.
+/// Prevents the named monitors from being renamed or deleted until the transaction ends.
+///
+/// The lock is needed because a concurrent rename cannot see uncommitted references. Only pass
+/// newly added references: a rename locks the rows containing existing references, which could
+/// deadlock.
 pub async fn hold(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -92,15 +96,16 @@ pub async fn hold(
     tx.fetch_all(sql, params![organisation, names]).await.map(drop)
 }
 
-/// Gives the new name to the monitor's open incidents, and to the open groups that it causes.
-/// Lock the monitor's state first.
+/// Applies a monitor's new name to its open incidents and to the open groups that it caused.
+///
+/// The caller must have locked the monitor's state.
 pub async fn rename_open_incidents(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitor: MonitorId,
     (from, to): (&str, &str),
 ) -> Result<(), StoreError> {
-    // A summary begins with the name.
+    // An incident's summary starts with the monitor name, so replace that prefix too.
     const INCIDENTS: &str = "UPDATE incidents SET subject_name = $3,
             summary = $3 || SUBSTR(summary, LENGTH(subject_name) + 1)
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
@@ -118,7 +123,7 @@ pub(super) fn pattern(name: &str) -> String {
     format!("%\"{name}\"%")
 }
 
-/// Gives the present name of an objective or a channel to its open incident.
+/// Updates the subject name on the open incident of a renamed SLO or channel.
 pub async fn rename_subject(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,27 +1,27 @@
-//! Regions: the places from which agents check.
+//! Storage for regions, the locations from which agents run checks.
 //!
-//! Past results and incidents refer to a region. So it is never deleted, only retired. To bring it
-//! back, create it again with the same name.
+//! Regions are retired rather than deleted, because historical results and incidents refer to them.
+//! Creating a region with the same name reactivates it.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 
-/// A region.
+/// A location from which agents run checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Region {
     pub id: RegionId,
-    /// Unique in the organisation.
+    /// The region's name, unique within the organisation.
     pub name: String,
     pub created_at: Timestamp,
-    /// When its first agent enrolled. A monitor with the regions `["*"]` uses all regions that have
+    /// When the region's first agent enrolled. The `["*"]` wildcard only matches regions that have
     /// had an agent.
     pub first_agent_at: Option<Timestamp>,
     pub retired_at: Option<Timestamp>,
-    /// `["*"]` leaves it out.
+    /// Whether the region is excluded from the `["*"]` wildcard.
     pub is_private: bool,
-    /// Agents that are not revoked.
+    /// Number of agents in the region, excluding revoked agents.
     pub agents: i64,
 }
 
@@ -51,18 +51,18 @@ pub async fn insert(
     tx.execute(SQL, params![organisation, id, name, now]).await.map(drop)
 }
 
-/// The names of all regions that are not retired, in order.
+/// Returns the sorted names of all regions that are not retired.
 pub async fn names(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<String>, StoreError> {
     const SQL: &str = "SELECT name FROM regions WHERE organisation_id = $1 AND retired_at IS NULL";
     let rows = tx.fetch_all(SQL, params![organisation]).await?;
     let mut names: Vec<String> =
         rows.iter().map(|row| row.get("name")).collect::<Result<_, StoreError>>()?;
-    // Sort by bytes, because the order of the database depends on its collation.
+    // Sort here rather than in SQL, so that the order doesn't depend on the database's collation.
     names.sort_unstable();
     Ok(names)
 }
 
-/// Stores a region unless its name exists. Returns the stored one.
+/// Returns the region with the given name, creating it if necessary.
 pub async fn ensure(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -77,7 +77,7 @@ pub async fn ensure(
     by_name(tx, organisation, name).await
 }
 
-/// The region with this name, retired or not.
+/// Looks up a region by name, including retired regions.
 pub async fn by_name(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -88,7 +88,7 @@ pub async fn by_name(
     row.map(|row| read(&row)).transpose()
 }
 
-/// One region, retired or not.
+/// Looks up a region by ID, including retired regions.
 pub async fn get(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -99,7 +99,7 @@ pub async fn get(
     row.map(|row| read(&row)).transpose()
 }
 
-/// A page of the regions that are not retired, by name.
+/// Returns a page of regions in name order, excluding retired regions.
 pub async fn page(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -111,7 +111,7 @@ pub async fn page(
     rows.iter().map(read).collect()
 }
 
-/// How many regions an organisation has, without retired ones.
+/// Returns the number of regions in an organisation, excluding retired regions.
 pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS regions FROM regions
         WHERE organisation_id = $1 AND retired_at IS NULL";
@@ -119,7 +119,7 @@ pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, Sto
     row.map_or(Ok(0), |row| row.get("regions"))
 }
 
-/// Retires a region, or brings it back (`None`).
+/// Retires a region, or reactivates it if `retired_at` is `None`.
 pub async fn set_retired(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -130,7 +130,7 @@ pub async fn set_retired(
     tx.execute(SQL, params![organisation, id, retired_at]).await.map(drop)
 }
 
-/// One region, locked until the commit.
+/// Loads a region and locks it until the transaction ends.
 pub async fn lock(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -141,7 +141,7 @@ pub async fn lock(
     get(tx, organisation, id).await
 }
 
-/// Renames a region, also in open incidents, which compare regions by name.
+/// Renames a region. Open incidents are updated too, because they identify regions by name.
 pub async fn rename(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -159,6 +159,7 @@ pub async fn rename(
     const INCIDENTS: &str = "UPDATE incidents
         SET regions = REPLACE(regions, $2, $3), details = REPLACE(details, $2, $3)
         WHERE organisation_id = $1 AND resolved_at IS NULL AND regions LIKE '%' || $2 || '%'";
+
     tx.execute(REGION, params![organisation, region.id, to]).await?;
     tx.execute(FORMER, params![organisation, region.id, &region.name, now]).await?;
     tx.execute(SUBJECT, params![organisation, region.id.to_string(), to]).await?;
@@ -166,15 +167,16 @@ pub async fn rename(
     tx.execute(INCIDENTS, params![organisation, from, to]).await.map(drop)
 }
 
-/// A name that a region had.
+/// A previous name of a renamed region.
 #[derive(Debug)]
 pub struct FormerName {
     pub name: String,
     pub until_at: Timestamp,
+    /// The region's current name.
     pub present: String,
 }
 
-/// The former names of all regions, the oldest first.
+/// Returns the former names of all regions, oldest first.
 pub async fn former_names(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -188,7 +190,7 @@ pub async fn former_names(
         .collect()
 }
 
-/// Makes a region private from `now` on, or public.
+/// Makes a region private or public, effective from `now`.
 pub async fn set_private(
     tx: &mut Tx,
     organisation: OrganisationId,

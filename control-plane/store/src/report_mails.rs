@@ -1,4 +1,4 @@
-//! The queue of mailed reports, and when each schedule adds to it.
+//! Schedules and queues report emails.
 
 use super::definitions::{self, Definition};
 use super::{Row, StoreError, Tx};
@@ -12,7 +12,7 @@ use std::ops::Range;
 
 pub type StoredSchedule = Definition<ScheduleSpec>;
 
-/// A mail that a process has claimed.
+/// A report email that has been claimed for sending.
 #[derive(Debug, Clone)]
 pub struct QueuedMail {
     pub organisation_id: OrganisationId,
@@ -20,32 +20,33 @@ pub struct QueuedMail {
     pub id: DeliveryId,
     pub recipient: String,
     pub period: Range<Timestamp>,
-    /// With this one.
+    /// Number of delivery attempts, including the current attempt.
     pub attempts: i64,
 }
 
 impl QueuedMail {
-    /// When it was queued, ms.
+    /// Returns when the email was queued.
     pub fn queued_at(&self) -> Timestamp {
-        // An id begins with its time.
+        // The first 48 bits of the ID are its creation timestamp.
         Timestamp::from_millis((self.id.as_uuid().as_u64_pair().0 >> 16).cast_signed())
     }
 }
 
-/// Whether a schedule or a mail is due.
+/// Returns `true` if any report schedule or queued email is due.
 pub async fn any_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT id FROM report_schedules WHERE due_at <= $1
         UNION ALL SELECT id FROM report_mails WHERE next_at <= $1 LIMIT 1";
     Ok(tx.fetch_optional(SQL, params![now]).await?.is_some())
 }
 
-/// Queues the next report of one schedule that is due. Returns whether there was one.
+/// Queues the report for one due schedule. Returns `false` if no schedule is due.
 pub async fn queue_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const PLAIN: &str = "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1";
     const LOCKING: &str =
         "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1 FOR UPDATE SKIP LOCKED";
     let sql = tx.for_update(PLAIN, LOCKING);
     let Some(row) = tx.fetch_optional(sql, params![now]).await? else { return Ok(false) };
+
     let (schedule, organisation): (StoredSchedule, _) =
         (definitions::read(&row)?, row.get("organisation_id")?);
     let (period, due_at) =
@@ -55,7 +56,7 @@ pub async fn queue_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> 
     Ok(true)
 }
 
-/// Makes the schedule due at its first time later than `after`.
+/// Sets the schedule's due time to its first occurrence later than `after`.
 pub async fn plan_next(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -68,7 +69,10 @@ pub async fn plan_next(
     tx.execute(SQL, params![organisation, schedule.id, due_at]).await.map(drop)
 }
 
-/// Queues a mail to each recipient of a locked schedule, in place of earlier ones of that period.
+/// Queues an email to each of a schedule's recipients, replacing any earlier emails for the same
+/// period.
+///
+/// The caller must have locked the schedule.
 pub async fn queue(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -81,6 +85,7 @@ pub async fn queue(
     const INSERT: &str =
         "INSERT INTO report_mails (organisation_id, schedule_id, from_at, until_at,
         id, recipient, next_at, attempts) VALUES ($1, $2, $3, $4, $5, $6, $7, 0)";
+
     let key = || params![organisation, schedule.id, period.start, period.end];
     tx.execute(DELETE, key()).await?;
     for recipient in &schedule.spec.to {
@@ -91,7 +96,8 @@ pub async fn queue(
     Ok(())
 }
 
-/// Claims the mail that has waited longest. If this process ends, it is due again at `until`.
+/// Claims the most overdue email. If this process exits, the email becomes due again at
+/// `lease_until`.
 pub async fn claim(
     tx: &mut Tx,
     now: Timestamp,
@@ -107,14 +113,15 @@ pub async fn claim(
     })))
 }
 
-/// Lets a claimed mail wait until `at`. That is no attempt.
+/// Postpones a claimed email until `retry_at`, without counting a delivery attempt.
 pub async fn postpone(tx: &mut Tx, mail: &QueuedMail, at: Timestamp) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE report_mails SET next_at = $4, attempts = attempts - 1
         WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
     tx.execute(SQL, params![mail.organisation_id, mail.schedule_id, mail.id, at]).await.map(drop)
 }
 
-/// Stores when a mail was sent, or why it was not and when it is tried again.
+/// Records the outcome of sending an email: either the send time, or the error and an optional
+/// retry time.
 pub async fn finish(
     tx: &mut Tx,
     mail: &QueuedMail,
@@ -131,7 +138,7 @@ pub async fn finish(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The newest mail to each recipient of a schedule.
+/// Returns the latest email for each of a schedule's recipients.
 pub async fn newest(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -147,6 +154,7 @@ pub async fn newest(
             sent_at: time("sent_at")?, next_at: time("next_at")?
         }))
     };
+
     let rows = tx.fetch_all(SQL, params![organisation, schedule.id]).await?;
     let mails = rows.iter().map(read).collect::<Result<Vec<_>, StoreError>>()?;
     let newest = |to: &String| mails.iter().find(|mail| mail.recipient == *to).cloned();

@@ -1,5 +1,7 @@
-//! Changes a restored database, because it does not know what happened after the backup.
-//! `backup/settle.rs` has the reasons.
+//! Makes a restored database safe to use, given that it is missing everything that happened after
+//! the backup.
+//!
+//! See `backup/settle.rs` for the rationale.
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
@@ -8,7 +10,7 @@ use hyperverge_control_core::liveness::PAUSE_MS;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// An open incident that nobody was notified of.
+/// An open incident for which no notification has been delivered.
 #[derive(Debug, Clone)]
 pub struct UnnotifiedIncident {
     pub organisation_id: OrganisationId,
@@ -18,8 +20,8 @@ pub struct UnnotifiedIncident {
     pub subject_name: String,
 }
 
-/// Open incidents whose first notification is pending and reached nobody, neither by itself nor
-/// through the group.
+/// Returns the open incidents whose first notification is still pending, and has not been delivered
+/// directly or through a group.
 pub async fn unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, StoreError> {
     const SQL: &str = "WITH alone AS (SELECT * FROM incidents i WHERE i.resolved_at IS NULL
             AND ((NOT i.paged AND EXISTS (SELECT 1 FROM page_intents p
@@ -51,7 +53,7 @@ pub async fn unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, StoreErr
         .collect()
 }
 
-/// Stores that nobody was notified of the incident, and closes the group that it leads.
+/// Resets an incident to the unnotified state, and closes any group that it leads.
 pub async fn unpage(
     tx: &mut Tx,
     unnotified: &UnnotifiedIncident,
@@ -64,15 +66,17 @@ pub async fn unpage(
         WHERE organisation_id = $1 AND lead_incident_id = $2 AND state = 'open'";
     const ALERTS: &str =
         "DELETE FROM alert_members WHERE organisation_id = $1 AND incident_id = $2";
+
     let (organisation_id, id) = (unnotified.organisation_id, unnotified.id);
     tx.execute(INCIDENT, params![organisation_id, id]).await?;
     tx.execute(ALERTS, params![organisation_id, id]).await?;
     tx.execute(GROUP, params![organisation_id, id, now]).await.map(drop)
 }
 
-/// Ends sign-ins, links and tokens that may have been used or revoked after the backup. Requests
-/// new assignment sets. Ends the leases and gateways of the processes that ran at the time of
-/// the backup.
+/// Invalidates sessions, links and tokens that may have been used or revoked since the backup.
+///
+/// Also forces new assignment sets to be issued, and expires the leases and gateway presence of
+/// processes that were running at backup time.
 pub async fn forget_the_past(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
     const ENDED: [&str; 2] = [
         "UPDATE sessions SET revoked_at = $1 WHERE revoked_at IS NULL",
@@ -85,14 +89,19 @@ pub async fn forget_the_past(tx: &mut Tx, now: Timestamp) -> Result<(), StoreErr
         "UPDATE leases SET held_until = 0",
         "DROP TABLE IF EXISTS hyperverge_backup",
     ];
+
     for sql in ENDED {
         tx.execute(sql, params![now]).await?;
     }
+
     const AWAY: &str = "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
     tx.execute(AWAY, params![now - PAUSE_MS - TimeDelta::MILLISECOND]).await?;
-    // The provider may refuse a refresh token of the backup, so people get a day to sign in.
+
+    // The SSO provider may reject refresh tokens from the backup, so give users a day to sign in
+    // again before revalidating.
     const POSTPONE: &str = "UPDATE identities SET check_at = $1 WHERE check_at IS NOT NULL";
     tx.execute(POSTPONE, params![now + crate::limits::PROVIDER_CHECK_MS]).await?;
+
     for sql in FORGOTTEN {
         tx.execute(sql, params![]).await?;
     }

@@ -1,11 +1,11 @@
-//! The tables from which old rows are deleted, and how.
+//! Retention rules, which define how expired rows are deleted from each table.
 
 use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::time::Timestamp;
 
-/// A table whose old rows are deleted. `sql` takes the time before which rows are old (ms), and a
-/// number of rows.
+/// A rule for deleting a table's expired rows. The parameters of `sql` are the cutoff time and the
+/// maximum number of rows.
 #[derive(Debug)]
 pub struct RetentionRule {
     pub name: &'static str,
@@ -17,22 +17,23 @@ pub struct RetentionRule {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RetentionPeriod {
     Days(u32),
-    /// `[retention] results_days`.
+    /// Uses the `[retention] results_days` setting.
     AsResults,
-    /// `[retention] uptime_days`.
+    /// Uses the `[retention] uptime_days` setting.
     AsUptime,
-    /// The longer of these two.
+    /// Uses the longer of `results_days` and `uptime_days`.
     AsHistory,
 }
 
 impl RetentionRule {
-    /// The table that it deletes from.
+    /// Returns the name of the table that this rule deletes from.
     pub fn table(&self) -> &'static str {
         self.sql.split_whitespace().nth(2).unwrap_or_default()
     }
 }
 
-/// The incident of the row `o` ended before `$1`, and so did its groups.
+/// SQL condition requiring that the incident of row `o`, and all of its groups, resolved before
+/// `$1`.
 macro_rules! of_old_incident {
     () => {
         " AND NOT EXISTS (SELECT 1 FROM incidents i
@@ -45,7 +46,7 @@ macro_rules! of_old_incident {
     };
 }
 
-/// All such tables. `tests/all/growth.rs` says why each other one needs no rule.
+/// All retention rules. `tests/all/growth.rs` explains why each remaining table needs no rule.
 pub const TABLES: &[&RetentionRule] = &[
     &RetentionRule {
         name: "manual_corrections",
@@ -211,7 +212,7 @@ pub const TABLES: &[&RetentionRule] = &[
             (SELECT organisation_id, incident_id, event_number FROM page_intents o
                 WHERE settled_at < $1", of_old_incident!(), " LIMIT $2)"),
     },
-    // A revision is as old as the next one, which ended it.
+    // A revision's age is measured from when the next revision replaced it.
     &RetentionRule {
         name: "monitor_revisions",
         kept: RetentionPeriod::AsHistory,
@@ -227,7 +228,8 @@ pub const TABLES: &[&RetentionRule] = &[
                             AND a.monitor_id = o.monitor_id AND a.revision <= o.revision)
                 ORDER BY n.created_at, o.revision LIMIT $2)",
     },
-    // Compaction deletes the verdicts of monitors with a series. A job has none.
+    // This covers monitors without a series, such as heartbeat monitors. Compaction deletes the
+    // verdicts of all other monitors.
     &RetentionRule {
         name: "verdicts",
         kept: RetentionPeriod::AsUptime,
@@ -271,12 +273,12 @@ pub const TABLES: &[&RetentionRule] = &[
     },
 ];
 
-/// The rule for the table with this name.
+/// Looks up a retention rule by name.
 pub fn table(name: &str) -> Option<&'static RetentionRule> {
     TABLES.iter().copied().find(|table| table.name == name)
 }
 
-/// Deletes up to `rows` rows of `table` that are older than `before`.
+/// Applies `rule`, deleting up to `limit` rows older than `before`.
 pub async fn forget(
     tx: &mut Tx,
     table: &RetentionRule,

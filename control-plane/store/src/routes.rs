@@ -1,4 +1,4 @@
-//! Routes: which channels are notified, besides those that a monitor names.
+//! Storage for routes, which select channels to notify in addition to those listed on a monitor.
 
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::limits;
@@ -12,7 +12,7 @@ use hyperverge_control_core::time::Timestamp;
 pub struct StoredRoute {
     pub id: RouteId,
     pub route: Route,
-    /// Starts at 1. It is also the ETag.
+    /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
@@ -33,7 +33,7 @@ pub const ROUTES: Table<StoredRoute> = Table {
     read,
 };
 
-/// Every route of the organisation, by name. They decide who is notified.
+/// Returns all of the organisation's notification routes, ordered by name.
 pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Route>, StoreError> {
     Ok(stored(tx, organisation_id).await?.into_iter().map(|row| row.route).collect())
 }
@@ -46,7 +46,7 @@ async fn stored(
     tx.fetch_as(SQL, params![organisation_id, limits::ROUTES], read).await
 }
 
-/// The ids and names of the routes that name this channel, by name.
+/// Returns the ID and name of each route that uses `channel`, ordered by name.
 pub async fn naming_channel(
     tx: &mut Tx,
     organisation_id: OrganisationId,

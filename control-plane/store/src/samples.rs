@@ -1,4 +1,4 @@
-//! Samples of an organisation's monitors, where reading all of them would take too long.
+//! Samples an organisation's monitors when reading all of them would be too slow.
 
 use super::{StoreError, Tx, monitors};
 use crate::limits::{SAMPLED_FAILURES, SAMPLED_MONITORS, SAMPLED_OF_AGENT, UNSAMPLED_MONITORS};
@@ -6,23 +6,25 @@ use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// How long a confirmation is recent, ms.
+/// How far back to look for recent confirmation rounds.
 const RECENT_MS: TimeDelta = TimeDelta::from_mins(1);
 
-/// Monitors that are spread evenly over an organisation.
+/// An evenly distributed sample of an organisation's monitors.
 #[derive(Debug, Clone)]
 pub struct Sample {
     pub ids: Vec<MonitorId>,
-    /// How many monitors each stands for. With 1, the sample has all of them.
+    /// Number of monitors that each sampled monitor represents. A weight of 1 means that all
+    /// monitors are included.
     pub weight: u32,
 }
 
-/// Whether the organisation has too many monitors to read all of them.
+/// Returns `true` if the organisation has enough monitors to require sampling.
 pub async fn is_needed(tx: &mut Tx, organisation_id: OrganisationId) -> Result<bool, StoreError> {
     Ok(monitors::count(tx, organisation_id).await? > UNSAMPLED_MONITORS)
 }
 
-/// All monitors of a small organisation. Of a large one, each second has another sample.
+/// Draws a sample of monitors that changes every second. For a small organisation, returns all
+/// monitors.
 pub async fn draw(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -34,7 +36,7 @@ pub async fn draw(
     Ok(Sample { ids, weight: u32::try_from(weight).unwrap_or(u32::MAX) })
 }
 
-/// All monitors.
+/// Returns the IDs of all of the organisation's monitors.
 pub async fn all(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -48,15 +50,16 @@ async fn one_in(
     weight: i64,
     shift: i64,
 ) -> Result<Vec<MonitorId>, StoreError> {
-    // Steps of the golden ratio follow no pattern that generated monitors may have.
+    // Use Fibonacci hashing rather than a fixed stride, which could coincide with a pattern in
+    // generated monitors.
     const SQL: &str = "SELECT id FROM (SELECT id, ROW_NUMBER() OVER (ORDER BY id) AS place
             FROM monitors WHERE organisation_id = $1) AS numbered
         WHERE (place + $3) * 2654435761 % 4294967296 < 4294967296 / $2";
     tx.fetch_as(SQL, params![organisation_id, weight, shift], |row| row.get("id")).await
 }
 
-/// Monitors that show a faulty agent sooner than a sample: some of each agent, and the newest
-/// failures.
+/// Returns monitors that reveal a faulty agent sooner than a uniform sample would: a few from each
+/// agent, plus the latest failures.
 pub async fn witnesses(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -75,6 +78,7 @@ pub async fn witnesses(
     const OPENED: &str = "SELECT subject_id FROM incidents
         WHERE organisation_id = $1 AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
         ORDER BY id DESC LIMIT $2";
+
     let values = params![organisation_id, SAMPLED_FAILURES];
     let mut ids: Vec<MonitorId> = tx.fetch_as(OPENED, values, |row| row.word("subject_id")).await?;
     for (sql, values) in [

@@ -1,4 +1,4 @@
-//! Second factors: the encrypted secret of a person's authenticator, and recovery codes.
+//! Storage for two-factor authentication (2FA): encrypted authenticator secrets and recovery codes.
 
 use super::{StoreError, Tx};
 use crate::params;
@@ -6,12 +6,12 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::second_factor::SecondFactor;
 
-/// The encryption binds a secret to its person.
+/// Returns the encryption context that binds an encrypted 2FA secret to its user.
 pub fn sealed_factor_place(organisation: OrganisationId, user: UserId) -> String {
     format!("second-factor/{organisation}/{user}")
 }
 
-/// Stores a secret. It counts once it is confirmed.
+/// Stores a 2FA secret. It takes effect only once the user confirms it.
 pub async fn put(
     tx: &mut Tx,
     keys: &Keys,
@@ -24,8 +24,8 @@ pub async fn put(
     tx.execute(SQL, params![organisation, user, sealed]).await.map(drop)
 }
 
-/// The secret, and the step of the newest used code. The step is `None` until the secret is
-/// confirmed.
+/// Returns the user's 2FA secret and the time step of the last code used. The step is `None` until
+/// the secret is confirmed.
 pub async fn get(
     tx: &mut Tx,
     keys: &Keys,
@@ -36,6 +36,7 @@ pub async fn get(
     let Some(row) = tx.fetch_optional(SQL, params![organisation, user]).await? else {
         return Ok(None);
     };
+
     let sealed: Vec<u8> = row.get("sealed_factor")?;
     let place = sealed_factor_place(organisation, user);
     let secret = keys
@@ -44,7 +45,8 @@ pub async fn get(
     Ok(Some((SecondFactor::from_bytes(secret), row.get("factor_step")?)))
 }
 
-/// Stores the step of a used code. `false` if it or a later one was used before.
+/// Records the time step of a used code. Returns `false` if that step or a later step was already
+/// used.
 pub async fn used(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),
@@ -55,7 +57,7 @@ pub async fn used(
     Ok(tx.execute(SQL, params![organisation, user, step]).await? == 1)
 }
 
-/// Removes the second factor and its recovery codes.
+/// Removes a user's 2FA secret and recovery codes.
 pub async fn remove(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -84,7 +86,7 @@ pub async fn put_codes(
     Ok(())
 }
 
-/// Uses a recovery code, which deletes it. Returns whether it was valid.
+/// Consumes a single-use recovery code. Returns whether it was valid.
 pub async fn take_code(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),

@@ -1,4 +1,5 @@
-//! Packed days of series, and their summaries.
+//! Storage for segments and their summaries. A segment holds one day of a series' checks in packed
+//! form.
 
 use super::results::Direction;
 use super::{StoreError, Tx};
@@ -6,7 +7,7 @@ use crate::params;
 use hyperverge_control_core::series::{Day, Summary, Unreadable};
 use std::ops::RangeInclusive;
 
-/// A packed day to write.
+/// An encoded segment and its summary, ready to be written.
 #[derive(Debug)]
 pub struct PackedDay {
     pub day: i64,
@@ -16,7 +17,7 @@ pub struct PackedDay {
 }
 
 impl PackedDay {
-    /// Packs a day.
+    /// Encodes and summarises one day's checks.
     pub fn new(day: i64, content: &Day) -> Self {
         Self {
             day,
@@ -27,7 +28,7 @@ impl PackedDay {
     }
 }
 
-/// Writes a day, in place of the stored one.
+/// Inserts or replaces a day's segment and summary.
 pub async fn put(tx: &mut Tx, series: i64, packed: PackedDay) -> Result<(), StoreError> {
     const SEGMENT: &str = "INSERT INTO segments (series, day, checks, body) VALUES ($1, $2, $3, $4)
         ON CONFLICT (series, day) DO UPDATE SET checks = excluded.checks, body = excluded.body";
@@ -39,13 +40,13 @@ pub async fn put(tx: &mut Tx, series: i64, packed: PackedDay) -> Result<(), Stor
     Ok(())
 }
 
-/// One day.
+/// Loads and unpacks the segment for one day.
 pub async fn get(tx: &mut Tx, series: i64, day: i64) -> Result<Option<Day>, StoreError> {
     let found = next(tx, series, day..=day, Direction::OldestFirst).await?;
     Ok(found.map(|(_, day)| day))
 }
 
-/// The first of these days that has a segment.
+/// Returns the first segment in `days`, searching in the given direction.
 pub async fn next(
     tx: &mut Tx,
     series: i64,
@@ -68,7 +69,7 @@ pub async fn next(
     .transpose()
 }
 
-/// All of these days that have a segment, in order.
+/// Returns all segments in `days`, oldest first.
 pub async fn span(
     tx: &mut Tx,
     series: i64,
@@ -80,7 +81,7 @@ pub async fn span(
     rows.iter().map(|row| Day::unpack(&row.get::<Vec<u8>>("body")?).map_err(unreadable)).collect()
 }
 
-/// The summaries of these days, in order.
+/// Returns the daily summaries in `days`, oldest first.
 pub async fn summaries(
     tx: &mut Tx,
     series: i64,

@@ -1,5 +1,6 @@
-//! Series: the results of one monitor in one region. Result rows refer to series and agents by
-//! number.
+//! Storage for series. A series contains the results of one monitor in one region.
+//!
+//! Result rows refer to their series and agent by numeric ID.
 
 use super::{StoreError, Tx, gather, gathered, listed_id, rows_text};
 use crate::{from_row, params};
@@ -8,7 +9,7 @@ use hyperverge_control_core::time::Micros;
 use serde_json::json;
 use std::collections::{BTreeSet, HashMap};
 
-/// A series.
+/// Identifies the results of one monitor in one region.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Series {
     pub id: i64,
@@ -19,7 +20,7 @@ pub struct Series {
     pub region: String,
 }
 
-/// The series of a monitor by the regions' names. `region` limits them to one region.
+/// Returns a monitor's series ordered by region name, optionally limited to one region.
 pub async fn of_monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -31,7 +32,7 @@ pub async fn of_monitor(
     Ok(found)
 }
 
-/// The series of these monitors by the regions' names.
+/// Returns the series of the given monitors, ordered by region name.
 pub async fn of_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -48,7 +49,7 @@ pub async fn of_monitors(
         .collect()
 }
 
-/// The number of a series, if it exists.
+/// Returns the series ID for a monitor and region, if the series exists.
 pub async fn find(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -59,7 +60,7 @@ pub async fn find(
     Ok(found.get(&monitor_id).map(|known| known.id))
 }
 
-/// The number of a series. Adds the series if it does not exist.
+/// Returns the series ID for a monitor and region, creating the series if necessary.
 pub async fn find_or_add(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -71,7 +72,7 @@ pub async fn find_or_add(
     found.ok_or(StoreError::Conflict)
 }
 
-/// The number of a series, with what is usual for it.
+/// A series ID and the baseline values that incoming results are compared with.
 #[derive(Debug)]
 pub(super) struct KnownSeries {
     pub(super) id: i64,
@@ -79,7 +80,7 @@ pub(super) struct KnownSeries {
     pub(super) certificate_expires_s: Option<i64>,
 }
 
-/// The numbers for rows of these monitors. Adds missing series.
+/// Returns each monitor's series in a region, creating any that are missing.
 pub(super) async fn numbers(
     tx: &mut Tx,
     (organisation_id, region_id): (OrganisationId, RegionId),
@@ -118,13 +119,14 @@ async fn add(
     region_id: RegionId,
     monitor_ids: &BTreeSet<MonitorId>,
 ) -> Result<(), StoreError> {
-    // Always use the same order, so that two processes cannot deadlock.
+    // Insert in ID order so that concurrent processes cannot deadlock.
     let sql = crate::listed!(tx, "$2", [id uuid],
         "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
         SELECT $1, l.id, $3, $4 FROM listed l WHERE TRUE ORDER BY l.id ON CONFLICT DO NOTHING");
     let now = tx.now().await?;
     let rows = rows_text(monitor_ids.iter().map(|id| json!({ "id": listed_id(*id) })));
     tx.execute(sql, params![organisation_id, rows, region_id, now]).await?;
+
     let bands = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
         " ON CONFLICT DO NOTHING");

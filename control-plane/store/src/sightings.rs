@@ -1,5 +1,5 @@
-//! What the newest results say about targets. Incidents are grouped by it, and agents are compared
-//! by it.
+//! Loads recent observations of targets, which are used to group incidents and to evaluate agent
+//! trust.
 
 use super::{Row, StoreError, Tx};
 use crate::params;
@@ -9,8 +9,8 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::vantage::AgentRegion;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The addresses at which these monitors were last reached from each region, in results due since
-/// `since_us`.
+/// Returns the IP address at which each region last reached each monitor's target, ignoring results
+/// due before `since_us`.
 pub async fn addresses(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -27,6 +27,7 @@ pub async fn addresses(
     let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("address")?));
     let rows: Vec<(MonitorId, Option<String>)> =
         tx.fetch_as(sql, params![organisation_id, since_us, monitor_ids], read).await?;
+
     let mut found: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
     for (monitor_id, address) in rows {
         if let Some(address) = address {
@@ -36,15 +37,15 @@ pub async fn addresses(
     Ok(found)
 }
 
-/// Wire `Details` of the newest result of each of these monitors that has any, due since
-/// `since_us`.
+/// Returns each monitor's latest non-empty wire `Details`, ignoring results due before `since_us`.
 pub async fn details(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
     since_us: TimestampMicros,
 ) -> Result<Vec<(MonitorId, Vec<u8>)>, StoreError> {
-    // A traced check without any facts still has the 9 bytes of its seed.
+    // Skip details that are exactly 9 bytes long, because they contain only the seed of a traced
+    // check.
     // A failed check without facts has only that seed and its failure details. Protobuf fields are
     // encoded in order, so such details start with one of these keys.
     let trace_seed_key: Vec<u8> = vec![(11 << 3) | 1];
@@ -57,6 +58,7 @@ pub async fn details(
         FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$3", "");
     let values = params![organisation_id, since_us, monitor_ids, trace_seed_key, failure_key];
     let rows = tx.fetch_all(sql, values).await?;
+
     let mut found = Vec::new();
     for row in &rows {
         if let Some(details) = row.get::<Option<Vec<u8>>>("details")? {
@@ -66,10 +68,10 @@ pub async fn details(
     Ok(found)
 }
 
-/// How long ago a round of confirmation checks may have started whose answers count, ms.
+/// Maximum age of a confirmation round whose results are still considered.
 const ANSWERS_MS: TimeDelta = TimeDelta::from_mins(5);
 
-/// Each region in which an agent checks one of these monitors, with its state.
+/// Returns the assigned agent and current state for each region of the given monitors.
 pub async fn seats(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -81,6 +83,7 @@ pub async fn seats(
         WHERE g.organisation_id = a.organisation_id AND g.id = a.agent_id AND g.state = 'enrolled'
             AND a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2",
         " ORDER BY a.monitor_id, a.region_id");
+
     let rows = super::states::rows(tx, organisation_id, monitor_ids.clone()).await?;
     let mut states =
         rows.into_iter().map(|(monitor, region, row)| ((monitor, region), row)).collect();
@@ -89,8 +92,7 @@ pub async fn seats(
         .await
 }
 
-/// When agents last answered a confirmation check with a success, by monitor, region, revision and
-/// agent.
+/// Time of the latest successful confirmation check, keyed by monitor, region, revision and agent.
 type Answered = BTreeMap<(MonitorId, RegionId, i64, String), Timestamp>;
 
 async fn answered(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Answered, StoreError> {
@@ -100,6 +102,7 @@ async fn answered(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Answer
             ON o.organisation_id = b.organisation_id AND o.burst_id = b.id
         WHERE b.organisation_id = $1 AND b.asked_at >= $2 AND o.successes > 0
         GROUP BY b.monitor_id, o.region_id, b.revision, o.agent_id";
+
     let since = tx.now().await? - ANSWERS_MS;
     let rows = tx.fetch_all(SQL, params![organisation_id, since]).await?;
     rows.iter()
@@ -135,8 +138,10 @@ fn seat(
     })
 }
 
-/// Whether an organisation's agents must be compared: one is distrusted, an incident about that is
-/// open, or one fails at least `failing` monitors.
+/// Returns `true` if the organisation's agent trust needs re-evaluating.
+///
+/// This is the case if an agent is distrusted, a distrust incident is open, or an agent reports
+/// failures for at least `min_failing` monitors.
 pub async fn suspicious(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -154,6 +159,7 @@ pub async fn suspicious(
                         AND a.region_id = r.region_id AND a.ended_at IS NULL
                     AND r.organisation_id = $1 AND r.streak_began IS NOT NULL AND r.failures > 0
                 GROUP BY a.agent_id HAVING COUNT(*) >= $3)";
+
     let values = params![organisation_id, cause, failing, crate::limits::SUSPICIOUS_FAILURES];
     Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }

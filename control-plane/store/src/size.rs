@@ -1,4 +1,4 @@
-//! Measures the size of the database, and how it grows.
+//! Measures the database's size and growth rate.
 
 use super::{Dialect, StoreError, Tx};
 use crate::params;
@@ -6,26 +6,26 @@ use hyperverge_control_core::capacity::Measured;
 use hyperverge_control_core::series::day_of;
 use std::path::Path;
 
-/// How many series are measured.
+/// Approximate number of series sampled to estimate growth.
 const SAMPLE: i64 = 200;
-/// How many whole days are measured.
+/// Number of complete days used to estimate growth.
 const DAYS: i64 = 7;
 
-/// The size of a database.
+/// The database's current size and estimated growth.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Size {
     pub database_bytes: i64,
     pub measured: Measured,
 }
 
-/// Measures the database. `file` is the SQLite file, if it is one.
+/// Measures the database. On SQLite, pass the database path as `file` to include free disk space.
 pub async fn size(tx: &mut Tx, file: Option<&Path>) -> Result<Size, StoreError> {
     const SQLITE: &str =
         "SELECT page_count * page_size AS bytes, freelist_count * page_size AS unused
         FROM pragma_page_count, pragma_page_size, pragma_freelist_count";
     const POSTGRES: &str =
         "SELECT pg_database_size(current_database()) AS bytes, CAST(0 AS BIGINT) AS unused";
-    // Measure some series, and multiply.
+    // Measure a sample of the series and extrapolate from it.
     const GROWTH: &str = "SELECT CAST(COALESCE(SUM(LENGTH(g.body)), 0) AS BIGINT) AS results,
             CAST(COALESCE(SUM(LENGTH(u.body)), 0) AS BIGINT) AS summaries,
             COUNT(DISTINCT g.day) AS distinct_days
@@ -34,12 +34,14 @@ pub async fn size(tx: &mut Tx, file: Option<&Path>) -> Result<Size, StoreError> 
         WHERE s.id % $3 = 0";
     const OLDEST: &str = "SELECT MIN(first) AS day FROM (SELECT (SELECT MIN(g.day) FROM segments g
             WHERE g.series = s.id) AS first FROM series s WHERE s.id % $1 = 0) AS firsts";
+
     let sql = match tx.dialect() {
         Dialect::Sqlite => SQLITE,
         Dialect::Postgres => POSTGRES,
     };
     let row = tx.fetch_optional(sql, params![]).await?.ok_or(StoreError::Conflict)?;
     let (database_bytes, unused): (i64, i64) = (row.get("bytes")?, row.get("unused")?);
+
     let count = tx.fetch_optional("SELECT COUNT(*) AS n FROM series", params![]).await?;
     let count: i64 = count.map_or(Ok(0), |row| row.get("n"))?;
     let one_of = (count / SAMPLE).max(1);
@@ -48,6 +50,7 @@ pub async fn size(tx: &mut Tx, file: Option<&Path>) -> Result<Size, StoreError> 
     let row = row.ok_or(StoreError::Conflict)?;
     let days = row.get::<i64>("distinct_days")?.max(1) as f64;
     let a_day = |bytes: i64| bytes as f64 * one_of as f64 / days;
+
     let oldest = tx.fetch_optional(OLDEST, params![one_of]).await?;
     let oldest: Option<i64> = oldest.map_or(Ok(None), |row| row.get("day"))?;
     let measured = Measured {
@@ -59,7 +62,7 @@ pub async fn size(tx: &mut Tx, file: Option<&Path>) -> Result<Size, StoreError> 
     Ok(Size { database_bytes, measured })
 }
 
-/// The free space on the disk of a file, in bytes.
+/// Returns the free space, in bytes, on the file system that contains `file`.
 fn free(file: &Path) -> Option<i64> {
     let disk = rustix::fs::statvfs(file).ok()?;
     i64::try_from(disk.f_bavail.saturating_mul(disk.f_frsize)).ok()

@@ -1,4 +1,4 @@
-//! The times in which monitors were slower than a limit, by UTC day.
+//! Caches, per UTC day, the periods in which a monitor exceeded a response time limit.
 
 use super::{StoreError, Tx, json_text};
 use crate::{from_row, params};
@@ -8,7 +8,7 @@ use hyperverge_control_core::uptime::Timeline;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// A monitor, and the limit of an objective.
+/// Identifies a monitor and an SLO's response time limit.
 #[derive(Debug, Clone, Copy)]
 pub struct SlowKey {
     pub organisation: OrganisationId,
@@ -16,16 +16,16 @@ pub struct SlowKey {
     pub limit_ms: TimeDelta,
 }
 
-/// The slow times of one day.
+/// The periods within one day in which a monitor exceeded the response time limit.
 #[derive(Debug, Clone)]
 pub struct SlowDay {
     pub day: i64,
-    /// How many checks were stored when it was calculated.
+    /// Number of checks stored for this day when the timeline was calculated.
     pub checks: i64,
     pub timeline: Timeline,
 }
 
-/// Those of these days that are stored.
+/// Returns the cached entries within `days`, keyed by day.
 pub async fn read(
     tx: &mut Tx,
     key: SlowKey,
@@ -42,7 +42,7 @@ pub async fn read(
         .collect()
 }
 
-/// How many checks of the monitor are stored for each of these days, packed or not.
+/// Counts the monitor's stored checks for each day, including compacted checks.
 pub async fn check_counts(
     tx: &mut Tx,
     key: SlowKey,

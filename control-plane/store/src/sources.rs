@@ -1,4 +1,4 @@
-//! Monitors as code: which source owns each resource.
+//! Tracks which configuration source owns each resource that is managed as code.
 
 use super::{Column, StoreError, Tx, Value, json_text, listed_id, rows_text};
 use crate::{from_row, params};
@@ -8,25 +8,25 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// A resource of a source.
+/// A resource that is managed by a configuration source.
 #[derive(Debug)]
 pub struct Owned {
     pub kind: String,
     pub resource_id: Uuid,
     pub repository: Option<String>,
-    /// The files and folders from which it was applied. Older clients name none.
+    /// The files and directories that the resource was applied from. Empty for older clients.
     pub paths: Vec<String>,
 }
 
-/// Who applies a resource.
+/// The configuration source that manages a resource.
 #[derive(Debug)]
 pub struct Owner {
     pub source: String,
-    /// The path of the Git remote. Older clients name none.
+    /// The path of the Git remote. Older clients don't send this.
     pub repository: Option<String>,
 }
 
-/// Stores that resources come from these paths of `owner`.
+/// Records the owner of the given resources and the paths that they were applied from.
 pub async fn set(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -36,6 +36,7 @@ pub async fn set(
     if ids.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$3", [id uuid],
         "INSERT INTO sources (organisation_id, kind, resource_id, source, repository, paths)
         SELECT $1, $2, l.id, $4, $5, $6 FROM listed l WHERE TRUE
@@ -43,6 +44,7 @@ pub async fn set(
             SET source = excluded.source, repository = excluded.repository, paths = excluded.paths
             WHERE sources.source <> excluded.source OR sources.paths <> excluded.paths
                 OR sources.repository IS DISTINCT FROM excluded.repository");
+
     let ids = rows_text(ids.iter().map(|id| json!({ "id": listed_id(*id) })));
     let (repository, paths) = (owner.repository.as_deref(), json_text("paths", &paths)?);
     tx.execute(sql, params![organisation, kind, ids, &owner.source, repository, paths])
@@ -50,7 +52,7 @@ pub async fn set(
         .map(drop)
 }
 
-/// Those of these resources that already come from these paths of `owner`.
+/// Returns the subset of `ids` that already have this owner and these paths.
 pub async fn unmoved<I: Id + Column>(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -65,7 +67,8 @@ pub async fn unmoved<I: Id + Column>(
     tx.fetch_all(sql, values).await?.iter().map(|row| row.get("resource_id")).collect()
 }
 
-/// The sources of these resources of one kind. One that was made by hand has none.
+/// Returns each resource's source name, keyed by resource ID. Manually created resources are
+/// omitted.
 pub async fn owners<I: Id + Column>(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -78,7 +81,7 @@ pub async fn owners<I: Id + Column>(
     rows.iter().map(|row| Ok((row.get("resource_id")?, row.get("source")?))).collect()
 }
 
-/// The owner of one resource.
+/// Returns a resource's owner, or `None` if it is not managed as code.
 pub async fn owner(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -91,7 +94,7 @@ pub async fn owner(
     row.as_ref().map(|row| Ok(from_row!(row => Owner { get: source, repository; }))).transpose()
 }
 
-/// The resources of `source`.
+/// Returns the resources managed by `source`.
 pub async fn of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -105,8 +108,9 @@ pub async fn of(
         .collect()
 }
 
-/// Each source with the number of its resources. A resource that somebody deleted by hand keeps its
-/// row until the next prune, and does not count.
+/// Counts the resources managed by each source.
+///
+/// Manually deleted resources are excluded, although their rows remain until the next prune.
 pub async fn counted(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -127,7 +131,7 @@ pub async fn counted(
     rows.iter().map(|row| Ok((row.get("source")?, row.get("found")?))).collect()
 }
 
-/// Gives the resources of a source to another name.
+/// Renames a source, keeping its resources.
 pub async fn rename(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -138,7 +142,7 @@ pub async fn rename(
     tx.execute(SQL, params![organisation, from, to]).await.map(drop)
 }
 
-/// Deletes the entries of deleted resources.
+/// Removes the ownership records of deleted resources.
 pub async fn forget(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -149,7 +153,7 @@ pub async fn forget(
     tx.execute(sql, params![organisation, kind, Value::ids(ids)]).await.map(drop)
 }
 
-/// Gives a resource the source of the one that it replaces.
+/// Transfers a resource's ownership record to its replacement.
 pub async fn pass_on<I: Id>(
     tx: &mut Tx,
     organisation: OrganisationId,

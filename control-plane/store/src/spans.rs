@@ -1,4 +1,4 @@
-//! What OpenTelemetry spans need of the database: names, and the span of an incident's event.
+//! Database support for OpenTelemetry: resource names and the trace context of incident events.
 
 use super::incidents::EventKey;
 use super::{StoreError, Tx, listed_id, rows_text};
@@ -26,7 +26,7 @@ pub async fn set_traceparents(
     tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
-/// The `traceparent` of `event`, or else of the last event before it that has one.
+/// Returns the `traceparent` of `event`, falling back to the closest earlier event that has one.
 pub async fn traceparent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -39,7 +39,7 @@ pub async fn traceparent(
     tx.fetch_optional(SQL, values).await?.map(|row| row.get("traceparent")).transpose()
 }
 
-/// The names of these monitors and of all regions, by id.
+/// Returns the names of the given monitors and of all regions, keyed by ID.
 pub async fn names(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,5 +1,7 @@
-//! Stores a specification in two columns: one that is readable without secrets, and one that is
-//! complete but encrypted.
+//! Encodes monitor specifications for storage.
+//!
+//! A specification is stored in two columns: in plain text with its secrets redacted, and encrypted
+//! in full.
 
 use super::named_secrets::uses;
 use super::{Row, StoreError, Tx};
@@ -8,16 +10,18 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets::{self, named};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// The contents of the two columns.
+/// The stored forms of a monitor specification.
 pub(super) struct Stored {
     pub(super) open: String,
-    /// `None` if the specification has no secrets.
+    /// The encrypted full specification, or `None` if it contains no secrets.
     pub(super) sealed: Option<Vec<u8>>,
-    /// For the revision, which agents get: the same with the values of its named secrets.
+    /// The encrypted specification with named secrets substituted. This is stored in the revision
+    /// and sent to agents.
     pub(super) filled: Option<Vec<u8>>,
 }
 
-/// Encodes a specification for its monitor. The uses of its named secrets must be stored.
+/// Encodes a monitor's specification. Its references to named secrets must already have been
+/// stored.
 pub(super) async fn store(
     tx: &mut Tx,
     keys: &Keys,
@@ -26,6 +30,7 @@ pub(super) async fn store(
 ) -> Result<Stored, StoreError> {
     let shown = secrets::redact(spec);
     let open = super::json_text("open_spec", &shown)?;
+
     let encrypted = |whole: &MonitorSpec| {
         let json = (*whole != shown).then(|| super::json_text("sealed_spec", whole)).transpose()?;
         Ok::<_, StoreError>(json.map(|json| seal(keys, organisation, monitor, &json)))
@@ -34,18 +39,20 @@ pub(super) async fn store(
     if named::monitor_names(spec).is_empty() {
         return Ok(Stored { open, filled: sealed.clone(), sealed });
     }
+
     let secrets = uses::values(tx, keys, organisation, monitor).await?;
     let filled = named::fill_monitor(spec, &secrets)
         .map_err(|problems| unreadable(std::io::Error::other(format!("{problems:?}"))))?;
     Ok(Stored { open, sealed, filled: encrypted(&filled)? })
 }
 
-/// Encrypts a specification's JSON for its monitor.
+/// Encrypts a specification's JSON, binding it to the monitor.
 pub fn seal(keys: &Keys, organisation: OrganisationId, monitor: MonitorId, json: &str) -> Vec<u8> {
     keys.seal(sealed_spec_place(organisation, monitor).as_bytes(), json.as_bytes())
 }
 
-/// The JSON of the complete specification: from `sealed`, or from `open` if there are no secrets.
+/// Returns the full specification as JSON. If there is no encrypted copy, the specification has no
+/// secrets and `redacted` is returned.
 pub fn whole(
     keys: &Keys,
     organisation: OrganisationId,
@@ -59,12 +66,12 @@ pub fn whole(
     String::from_utf8(json).map_err(unreadable)
 }
 
-/// The encryption binds a specification to its monitor.
+/// Returns the encryption context that binds a specification's ciphertext to its monitor.
 pub fn sealed_spec_place(organisation: OrganisationId, monitor: MonitorId) -> String {
     format!("monitor/{organisation}/{monitor}")
 }
 
-/// The readable specification of a row.
+/// Parses the redacted specification from a row.
 pub(super) fn read(row: &Row) -> Result<MonitorSpec, StoreError> {
     row.json("open_spec")
 }

@@ -1,11 +1,11 @@
-//! Analyses tables of PostgreSQL that have grown suddenly.
+//! Refreshes PostgreSQL's planner statistics for tables that have grown suddenly.
 //!
-//! An outage fills tables that were empty. Autovacuum looks only once a minute, and until then each
-//! statement about a few monitors reads the rows of all.
+//! An outage fills tables that are normally empty. Autovacuum only runs once a minute, and until it
+//! does, queries for a few monitors scan the whole table.
 
 use super::{Store, StoreError};
 
-/// Analyses up to three tables that have four times as many rows as the planner knows of.
+/// Runs `ANALYZE` on up to three tables that have grown to four times the planner's row estimate.
 pub async fn refresh(store: &Store) -> Result<(), StoreError> {
     const SQL: &str = "DO $$ DECLARE grown regclass; BEGIN
         FOR grown IN SELECT oid FROM pg_class

@@ -1,7 +1,7 @@
-//! Silences and maintenance windows.
+//! Storage for silences and maintenance windows.
 //!
-//! A row that has ended stays until the results of its time are deleted, because [`active_then`]
-//! reads the past.
+//! Expired rows are kept for as long as the results that they covered, because [`list_historical`]
+//! needs them.
 
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text, monitor_names};
 use crate::limits;
@@ -18,23 +18,23 @@ use std::ops::Range;
 /// A stored silence or maintenance window.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredSuppression {
-    /// Its first occurrence, if it repeats.
+    /// The suppression itself, or its first occurrence if it recurs.
     pub suppression: Suppression,
     pub repeats: Option<Repeats>,
     pub name_changes: NameChanges,
-    /// Starts at 1. It is also the ETag.
+    /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
     pub created_by: UserId,
     pub created_at: Timestamp,
 }
 
 impl StoredSuppression {
-    /// When its last occurrence is over, ms.
+    /// Returns when the last occurrence ends.
     pub fn over_at(&self) -> Timestamp {
         self.repeats.as_ref().map_or(self.suppression.ends_at, |repeats| repeats.until)
     }
 
-    /// Ends it for good at `at`.
+    /// Ends the suppression, including any future occurrences, at the given time.
     pub fn end(&mut self, at: Timestamp) {
         match &mut self.repeats {
             Some(repeats) => repeats.until = at,
@@ -42,23 +42,24 @@ impl StoredSuppression {
         }
     }
 
-    /// Makes it name these monitors from `at` on.
+    /// Replaces the list of matched monitor names, effective from time `at`.
     pub fn set_monitors(&mut self, names: Vec<String>, at: Timestamp) {
         self.name_changes.record(&self.suppression.matchers.monitors, &names, at);
         self.suppression.matchers.monitors = names;
     }
 
-    /// Its occurrences within `range`, in order.
+    /// Returns the time range of each occurrence within `range`, in chronological order.
     pub fn times(&self, range: &Range<Timestamp>) -> Vec<Range<Timestamp>> {
         let first = self.suppression.starts_at..self.suppression.ends_at;
         let Some(repeats) = &self.repeats else { return Vec::from([first]) };
-        // An occurrence that was under way at the creation does not cover the time before.
+        // Clamp to the creation time, so that an occurrence already in progress doesn't apply
+        // retroactively.
         let times = repeats.times(&first, range).into_iter();
         let times = times.map(|time| time.start.max(self.created_at)..time.end);
         times.filter(|time| time.start < time.end.min(range.end)).collect()
     }
 
-    /// A suppression for each occurrence.
+    /// Expands this into one `Suppression` per occurrence within `range`.
     fn each(self, range: &Range<Timestamp>) -> Vec<Suppression> {
         let each = |time: Range<Timestamp>| Suppression {
             starts_at: time.start,
@@ -80,13 +81,13 @@ macro_rules! select {
     };
 }
 
-/// The statements for one kind, as if it had its own table.
+/// Builds a `Table` that exposes one kind of suppression as if it had its own table.
 macro_rules! table {
     ($kind:literal) => {
         Table {
             get: select!("id = $2 AND kind = '", $kind, "'"),
             lock: select!("id = $2 AND kind = '", $kind, "' FOR UPDATE"),
-            // `$4` is true for those that are active at the time `$5`, and false for the others.
+            // `$4` selects the rows that are active (true) or inactive (false) at time `$5`.
             list: select!(
                 "kind = '",
                 $kind,
@@ -116,7 +117,7 @@ macro_rules! table {
 pub const SILENCES: Table<StoredSuppression> = table!("silence");
 pub const MAINTENANCE_WINDOWS: Table<StoredSuppression> = table!("maintenance");
 
-/// Every suppression that is active at the time `at`, with the present names of its monitors.
+/// Returns the suppressions that are active at time `at`, using current monitor names.
 pub async fn active(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -125,7 +126,8 @@ pub async fn active(
     within(tx, organisation, &(at..at + TimeDelta::MILLISECOND)).await
 }
 
-/// The same for a time range, with a suppression for each occurrence.
+/// Like [`list_active`], but for a time range. Each occurrence is returned as a separate
+/// suppression.
 pub async fn within(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -135,7 +137,7 @@ pub async fn within(
     Ok(rows.into_iter().flat_map(|row| row.each(range)).collect())
 }
 
-/// The same, with the names that its monitors had at that time.
+/// Like [`list_active`], but uses the names that the monitors had at time `at`.
 pub async fn active_then(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -162,7 +164,7 @@ async fn active_rows(
     tx.fetch_as(SQL, params![organisation, range.start, range.end, limit], read).await
 }
 
-/// The times of the silences that name an incident and touch `range`, by that incident.
+/// Returns the periods of incident-specific silences that overlap `range`, keyed by incident ID.
 pub async fn of_incidents(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -171,6 +173,7 @@ pub async fn of_incidents(
     const SQL: &str = "SELECT incident_id, starts_at, ends_at FROM suppressions
         WHERE organisation_id = $1 AND incident_id IS NOT NULL AND starts_at < $3 AND ends_at > $2
         ORDER BY starts_at, id LIMIT $4";
+
     let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
     let mut found: BTreeMap<IncidentId, Vec<Range<Timestamp>>> = BTreeMap::new();
     for row in &tx.fetch_all(SQL, values).await? {
@@ -180,7 +183,8 @@ pub async fn of_incidents(
     Ok(found)
 }
 
-/// When these monitors were in maintenance within `range`, by their names and labels of that time.
+/// Returns each monitor's maintenance periods within `range`, matching on the name and labels that
+/// it had at the time.
 pub async fn maintenance(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -193,8 +197,10 @@ pub async fn maintenance(
     covered_times(tx, SQL, organisation, monitors, range).await
 }
 
-/// When any silence or maintenance window matched these monitors as they were then, within `range`. The
-/// times are in order and do not overlap.
+/// Returns the periods within `range` in which each monitor was silenced or in maintenance,
+/// matching on its name and labels at the time.
+///
+/// The periods are sorted and don't overlap.
 pub async fn covering(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -219,6 +225,7 @@ async fn covered_times(
         let matchers = &row.suppression.matchers;
         coverage.extend(Coverage::of(matchers, &row.name_changes, &row.times(range), range));
     }
+
     if coverage.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -232,6 +239,7 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
         Some(_) => Some(Repeats { until: over_at, ..row.json("repeats")? }),
         None => None,
     };
+
     Ok(StoredSuppression {
         suppression: Suppression {
             id: row.get("id")?,
@@ -273,6 +281,7 @@ impl Record for StoredSuppression {
         let matchers = json_text("matchers", matchers)?;
         let repeats = self.repeats.as_ref().map(|one| json_text("repeats", one)).transpose()?;
         let first_ends_at = self.repeats.as_ref().map(|_| *ends_at);
+
         Ok(params![
             id,
             kind.as_str(),

@@ -1,7 +1,7 @@
-//! Tables of plain resources, which people create, read and change one by one.
+//! Generic create, read and update operations for simple resources.
 //!
-//! The store file of a resource has its statements and columns. This file has the functions for all
-//! of them.
+//! Each resource's module supplies its SQL and column mapping, and this module provides the shared
+//! logic.
 
 use super::{Column, Row, StoreError, Tx, Value};
 use crate::params;
@@ -9,43 +9,45 @@ use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
-/// A row of such a table.
+/// A resource that is stored as a row in a [`Table`].
 pub trait Record: Clone + PartialEq + Send + Sync + 'static {
     type Id: Id + Column;
 
     fn id(&self) -> Self::Id;
-    /// Starts at 1. It is also the ETag.
+    /// Returns the revision number, which starts at 1 and is also used as the ETag.
     fn revision(&self) -> i64;
-    /// Makes this the next revision.
+    /// Increments the revision number.
     fn revise(&mut self, now: Timestamp);
-    /// Whether a change of such a row can change the channels of an open incident.
+    /// Whether changing this resource can affect which channels an open incident notifies.
     const ROUTES_ALERTS: bool = false;
-    /// The columns in the order of [`Table::insert`], without the organisation.
+    /// Returns the column values in the order expected by [`Table::insert`], excluding the
+    /// organisation ID.
     fn values(&self) -> Result<Vec<Value>, StoreError>;
 }
 
-/// The statements of one table. `$1` is the organisation.
+/// The SQL statements for one resource table. In every statement, `$1` is the organisation ID.
 #[derive(Debug)]
 pub struct Table<R: 'static> {
-    /// The row with the id `$2`.
+    /// Selects the row with ID `$2`.
     pub get: &'static str,
-    /// The same with `FOR UPDATE`.
+    /// Selects the row with ID `$2` using `FOR UPDATE`.
     pub lock: &'static str,
-    /// At most `$3` rows after the id `$2`. Values of a filter start at `$4`.
+    /// Selects up to `$3` rows after ID `$2`. Filter parameters start at `$4`.
     pub list: &'static str,
-    /// Whether lists begin with the newest row.
+    /// Whether `list` returns the most recent rows first.
     pub newest_first: bool,
-    /// `found`: how many rows count towards the limit. Values of a filter start at `$2`.
+    /// Counts the rows that apply to the resource limit, in a column named `found`. Filter
+    /// parameters start at `$2`.
     pub count: &'static str,
-    /// `$2` is the id. The other columns follow.
+    /// Inserts a row. `$2` is the ID, followed by the remaining columns.
     pub insert: &'static str,
-    /// Writes every column, numbered as in `insert`.
+    /// Updates every column, using the same parameter order as `insert`.
     pub update: &'static str,
     pub read: fn(&Row) -> Result<R, StoreError>,
 }
 
 impl<R: Record> Table<R> {
-    /// The row with this id.
+    /// Looks up a row by ID.
     pub async fn get(
         &self,
         tx: &mut Tx,
@@ -56,7 +58,7 @@ impl<R: Record> Table<R> {
         row.as_ref().map(self.read).transpose()
     }
 
-    /// The row with this id, locked until the commit.
+    /// Looks up a row by ID and locks it until the transaction ends.
     pub async fn lock(
         &self,
         tx: &mut Tx,
@@ -68,7 +70,7 @@ impl<R: Record> Table<R> {
         row.as_ref().map(self.read).transpose()
     }
 
-    /// Like [`Self::lock`], if there is an id.
+    /// Like [`Self::lock`], but returns `None` if `id` is `None`.
     pub async fn lock_some(
         &self,
         tx: &mut Tx,
@@ -79,7 +81,7 @@ impl<R: Record> Table<R> {
         self.lock(tx, organisation, id).await
     }
 
-    /// A page of at most `limit` rows, after the id `after`.
+    /// Returns up to `limit` rows, starting after the ID `after`.
     pub async fn list(
         &self,
         tx: &mut Tx,
@@ -94,7 +96,7 @@ impl<R: Record> Table<R> {
         tx.fetch_all(self.list, values).await?.iter().map(self.read).collect()
     }
 
-    /// How many rows count towards the limit.
+    /// Returns the number of rows that count towards the resource limit.
     pub async fn count(
         &self,
         tx: &mut Tx,
@@ -117,8 +119,8 @@ impl<R: Record> Table<R> {
         self.write(tx, self.insert, organisation, row).await
     }
 
-    /// Writes a row that [`Self::lock`] has locked. Returns [`StoreError::Conflict`] if its new
-    /// name is taken.
+    /// Updates a row that was locked with [`Self::lock`]. Returns [`StoreError::Conflict`] if the
+    /// new name is taken.
     pub async fn update(
         &self,
         tx: &mut Tx,

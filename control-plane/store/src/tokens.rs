@@ -1,5 +1,7 @@
-//! Enrolment tokens. Each works for a number of agents, until it expires. The database has only
-//! their hashes.
+//! Storage for enrolment tokens, each of which can enrol a limited number of agents before it
+//! expires.
+//!
+//! Only a hash of each secret is stored.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -7,7 +9,7 @@ use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, RegionId, UserId};
 use hyperverge_control_core::time::Timestamp;
 
-/// A token without its secret.
+/// An enrolment token's metadata, excluding the secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EnrollmentToken {
     pub id: EnrollmentTokenId,
@@ -16,16 +18,18 @@ pub struct EnrollmentToken {
     pub created_by: UserId,
     pub expires_at: Timestamp,
     pub used_at: Option<Timestamp>,
-    /// The last agent that enrolled with it.
+    /// The last agent that enrolled with this token.
     pub used_by: Option<String>,
+    /// Maximum number of agents that may enrol with this token.
     pub uses: i64,
+    /// Number of agents that have enrolled with this token.
     pub used: i64,
     pub is_ephemeral: bool,
-    /// The keys of the control plane that it contains.
+    /// Fingerprints of the control plane keys embedded in the token.
     pub trusted_keys: Fingerprints,
 }
 
-/// A token to store.
+/// An enrolment token to insert.
 #[derive(Debug)]
 pub struct NewToken {
     pub id: EnrollmentTokenId,
@@ -37,7 +41,7 @@ pub struct NewToken {
     pub expires_at: Timestamp,
     pub uses: i64,
     pub is_ephemeral: bool,
-    /// The keys of the control plane that it contains.
+    /// Fingerprints of the control plane keys embedded in the token.
     pub trusted_keys: Fingerprints,
 }
 
@@ -65,24 +69,24 @@ pub async fn insert(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The parts of a token that enrolment needs.
+/// The token fields needed to enrol an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claimable {
     pub organisation: OrganisationId,
     pub id: EnrollmentTokenId,
     pub region_id: RegionId,
     pub expires_at: Timestamp,
-    /// The last agent that enrolled with it.
+    /// The last agent that enrolled with this token.
     pub used_by: Option<String>,
     pub uses: i64,
     pub used: i64,
     pub is_ephemeral: bool,
-    /// The keys of the control plane that it contains.
+    /// Fingerprints of the control plane keys embedded in the token.
     pub trusted_keys: Fingerprints,
 }
 
-/// The token with this secret, locked until the commit. So if two agents use it at once, the second
-/// one sees that it is used.
+/// Looks up a token by the hash of its secret and locks it, so that concurrent enrolments see each
+/// other's use of the token.
 pub async fn lock_by_secret(
     tx: &mut Tx,
     secret_hash: Vec<u8>,
@@ -98,7 +102,7 @@ pub async fn lock_by_secret(
     })))
 }
 
-/// Counts a use of a locked token by an enrolled agent.
+/// Records that an agent enrolled using a locked token.
 pub async fn spend(
     tx: &mut Tx,
     token: &Claimable,
@@ -126,7 +130,7 @@ macro_rules! select {
     };
 }
 
-/// A page of tokens with an id below `before`, the newest first.
+/// Returns a page of tokens with an ID lower than `before`, most recent first.
 pub async fn page(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -138,7 +142,7 @@ pub async fn page(
     rows.iter().map(read).collect()
 }
 
-/// The tokens that can still be used, the newest first.
+/// Returns the tokens that are neither expired nor used up, most recent first.
 pub async fn open(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -148,7 +152,7 @@ pub async fn open(
     tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
 }
 
-/// Ends a token at `now`.
+/// Expires a token immediately.
 pub async fn expire(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -160,7 +164,7 @@ pub async fn expire(
     tx.execute(SQL, params![organisation, id, now]).await.map(drop)
 }
 
-/// How many tokens can still be used.
+/// Returns the number of tokens that are neither expired nor used up.
 pub async fn count_open(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -172,7 +176,7 @@ pub async fn count_open(
     row.map_or(Ok(0), |row| row.get("tokens"))
 }
 
-/// Deletes a token; `false` if it does not exist.
+/// Deletes a token. Returns whether it existed.
 pub async fn delete(
     tx: &mut Tx,
     organisation: OrganisationId,

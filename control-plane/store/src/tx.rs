@@ -1,4 +1,5 @@
-//! A transaction. If it is dropped without [`Tx::commit`], it is rolled back.
+//! Database transactions. A transaction is rolled back if it is dropped without calling
+//! [`Tx::commit`].
 
 use super::profile::Profile;
 use super::{Dialect, Row, StoreError, Value, postgres, sqlite};
@@ -7,7 +8,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::time::Timestamp;
 use std::time::Instant;
 
-/// An open transaction on either database.
+/// An open SQLite or PostgreSQL transaction.
 #[derive(Debug)]
 pub struct Tx {
     pub(super) kind: TxKind,
@@ -31,12 +32,12 @@ impl Tx {
         self
     }
 
-    /// Adds a statement that has ended to the profile.
+    /// Records a completed statement if profiling is enabled.
     pub(super) fn measured(&mut self, sql: &'static str, rows: u64, began: Instant) {
         self.profile.iter_mut().for_each(|profile| profile.add(sql, rows, began));
     }
 
-    /// Which database this uses.
+    /// Returns the SQL dialect of the underlying database.
     pub fn dialect(&self) -> Dialect {
         match self.kind {
             TxKind::Sqlite(_) => Dialect::Sqlite,
@@ -44,7 +45,7 @@ impl Tx {
         }
     }
 
-    /// Runs a statement. Returns how many rows it changed.
+    /// Executes a statement and returns the number of rows affected.
     pub fn execute(
         &mut self,
         sql: &'static str,
@@ -61,7 +62,8 @@ impl Tx {
         })
     }
 
-    /// Runs a query and returns every row. The statement must have its own LIMIT.
+    /// Runs a query and returns all rows. No limit is applied, so the query must include its own
+    /// `LIMIT`.
     pub async fn fetch_all(
         &mut self,
         sql: &'static str,
@@ -93,7 +95,8 @@ impl Tx {
         })
     }
 
-    /// Like [`Self::fetch_all`], for thousands of rows. It keeps only what `read` makes of each.
+    /// Like [`Self::fetch_all`], but converts each row as it arrives, which saves memory for large
+    /// result sets.
     pub async fn fetch_as<T: Send>(
         &mut self,
         sql: &'static str,
@@ -105,7 +108,7 @@ impl Tx {
         found.into_iter().collect()
     }
 
-    /// Runs a query that has one row or none.
+    /// Runs a query that returns at most one row.
     pub async fn fetch_optional(
         &mut self,
         sql: &'static str,
@@ -114,7 +117,7 @@ impl Tx {
         Ok(self.fetch_all(sql, params).await?.into_iter().next())
     }
 
-    /// The database's time, ms since the Unix epoch. It advances during a transaction.
+    /// Returns the current database time. Unlike SQL's `now()`, it advances during a transaction.
     pub async fn now(&mut self) -> Result<Timestamp, StoreError> {
         if self.dialect() == Dialect::Sqlite {
             // SQLite runs in this process and uses the same clock.
@@ -124,8 +127,10 @@ impl Tx {
         rows.first().ok_or(StoreError::Database(sqlx::Error::RowNotFound))?.get("now")
     }
 
-    /// Returns `locking`, whose SELECT locks its rows until the commit. SQLite gets `plain`,
-    /// because it has one writer, which has locked everything.
+    /// Chooses between a plain and a row-locking query.
+    ///
+    /// Returns `locking` on PostgreSQL. Returns `plain` on SQLite, where the single writer already
+    /// has exclusive access.
     pub fn for_update<'a>(&self, plain: &'a str, locking: &'a str) -> &'a str {
         match self.dialect() {
             Dialect::Sqlite => plain,
@@ -133,8 +138,10 @@ impl Tx {
         }
     }
 
-    /// Commits the transaction. After an error nothing has changed, unless the connection broke
-    /// during the commit. Then the caller must check.
+    /// Commits the transaction.
+    ///
+    /// On error, nothing was committed, unless the connection broke during the commit. In that case
+    /// the caller must check the outcome.
     pub fn commit(self) -> BoxFuture<'static, Result<(), StoreError>> {
         Box::pin(async move {
             let (Self { kind, profile }, began) = (self, clock::monotonic());

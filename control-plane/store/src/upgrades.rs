@@ -1,15 +1,15 @@
-//! When an upgrade changed what this installation notifies of.
+//! Records when upgrades changed which events trigger notifications.
 
 use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::time::Timestamp;
 
-/// Monitors that are degraded or without data.
+/// The upgrade that added notifications for monitors that are degraded or have no data.
 pub const DEGRADED_AND_UNKNOWN: &str = "degraded-and-unknown";
-/// Certificates that expire soon. A new installation does not have this entry.
+/// The upgrade that added certificate expiry warnings. New installations have no such entry.
 pub const CERTIFICATE_WARNINGS: &str = "certificate-warnings";
 
-/// When a migration made `change`.
+/// Returns when the migration for `change` was applied.
 pub async fn made_at(tx: &mut Tx, change: &str) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT at FROM upgrades WHERE change = $1";
     tx.fetch_optional(SQL, params![change]).await?.map(|row| row.get("at")).transpose()

@@ -1,4 +1,4 @@
-//! Changes of monitors' verdicts, from which uptime is calculated.
+//! Storage for verdict changes, from which uptime is calculated.
 
 use super::history::{Span, listed_spans};
 use super::{Dialect, StoreError, Tx, gather, gathered, listed_id, rows_text};
@@ -11,11 +11,13 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The word for a time in which no agent checked the monitor.
+/// The verdict stored for periods in which no agent checked the monitor.
 const UNWATCHED: &str = "unwatched";
 
-/// The changes of these monitors that matter within `range`, in order. Deleted ones keep theirs.
-/// If the range begins without data, the verdict before that matters too.
+/// Returns the verdict changes that affect `range`, oldest first. This also works for deleted
+/// monitors.
+///
+/// If the verdict is unknown at the start of the range, the last known verdict is included too.
 pub async fn changes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -24,6 +26,7 @@ pub async fn changes(
 ) -> Result<BTreeMap<MonitorId, Vec<VerdictChange>>, StoreError> {
     monitor_ids.sort_unstable();
     monitor_ids.dedup();
+
     macro_rules! select {
         ($these:literal) => {
             gathered!(
@@ -43,12 +46,14 @@ pub async fn changes(
             )
         };
     }
+
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!("SELECT unhex(value) AS monitor_id FROM json_each($4)"),
         Dialect::Postgres => select!("SELECT unnest($4::uuid[]) AS monitor_id"),
     };
     let values = params![organisation_id, range.start, range.end, monitor_ids];
     let rows: Vec<(Timestamp, String, MonitorId)> = gather(tx, sql, values).await?;
+
     let mut found: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
     for (since, word, monitor_id) in rows {
         found.entry(monitor_id).or_default().push((since, verdict(&word)?));
@@ -57,7 +62,7 @@ pub async fn changes(
     Ok(found)
 }
 
-/// When each of these monitors was first checked.
+/// Returns when each of the given monitors was first checked.
 pub async fn watched_since(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -76,7 +81,7 @@ pub async fn watched_since(
     Ok(found)
 }
 
-/// Adds changes from before the first stored one.
+/// Inserts the changes that predate the monitor's earliest stored change.
 pub async fn add_earlier(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -94,7 +99,7 @@ pub async fn add_earlier(
     Ok(())
 }
 
-/// Replaces the changes within each span, both ends included.
+/// Replaces the verdict changes within each span, inclusive of both bounds.
 pub async fn replace(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -108,6 +113,7 @@ pub async fn replace(
     let insert = crate::listed!(tx, "$2", [id uuid, since bigint, verdict text],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.id, l.since, l.verdict FROM listed l");
+
     let spans: Vec<Span> = parts.iter().map(|(span, _)| *span).collect();
     let rows = rows_text(parts.iter().flat_map(|(span, changes)| listed(span.monitor_id, changes)));
     tx.execute(delete, params![organisation_id, listed_spans(&spans)]).await?;
@@ -124,7 +130,7 @@ fn listed(
     })
 }
 
-/// The incidents of a monitor, in order.
+/// Returns a monitor's incidents, ordered by start time.
 pub async fn past_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -135,6 +141,7 @@ pub async fn past_incidents(
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = $2
             AND e.kind IN ('opened', 'widened', 'narrowed', 'changed')
         ORDER BY i.started_at, i.id, e.number";
+
     let mut incidents: Vec<(MonitorId, PastIncident)> = Vec::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, monitor_id.to_string()]).await? {
         let (id, event) = (row.get("id")?, (row.get("at")?, row.word("verdict")?));

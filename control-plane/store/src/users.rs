@@ -1,4 +1,4 @@
-//! People, and their role in their organisation. Each person belongs to one.
+//! Storage for users and their roles. Each user belongs to exactly one organisation.
 
 use super::{Row, StoreError, Tx};
 use crate::{among, from_row, params};
@@ -6,23 +6,23 @@ use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::Timestamp;
 
-/// In place of the hash, for an account without a password.
+/// The password hash stored for an account that has no password.
 pub const NO_PASSWORD: &str = "";
 
-/// A person who can sign in.
+/// A user account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
     pub organisation: OrganisationId,
     pub id: UserId,
-    /// Lower case, unique in the whole installation.
+    /// Lowercase email address, unique across the installation.
     pub email: String,
     pub role: Role,
-    /// Raising it ends all sessions of the person.
+    /// A counter that invalidates all of the user's sessions when incremented.
     pub generation: i64,
     pub created_at: Timestamp,
 }
 
-/// Stores a new person. Returns [`StoreError::Conflict`] if the address is taken.
+/// Inserts a user. Returns [`StoreError::Conflict`] if the email address is taken.
 pub async fn insert(tx: &mut Tx, user: &User, password_hash: &str) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO users
         (organisation_id, id, email, password_hash, role, generation, created_at)
@@ -33,7 +33,7 @@ pub async fn insert(tx: &mut Tx, user: &User, password_hash: &str) -> Result<(),
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The person with this address, and their password's hash.
+/// Looks up a user by email address, and also returns their password hash.
 pub async fn by_email(tx: &mut Tx, email: &str) -> Result<Option<(User, String)>, StoreError> {
     const SQL: &str =
         "SELECT organisation_id, id, email, password_hash, role, generation, created_at
@@ -42,7 +42,7 @@ pub async fn by_email(tx: &mut Tx, email: &str) -> Result<Option<(User, String)>
     Ok(Some((read(&row)?, row.get("password_hash")?)))
 }
 
-/// One person.
+/// Looks up a user by ID.
 pub async fn get(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -54,7 +54,7 @@ pub async fn get(
     row.map(|row| read(&row)).transpose()
 }
 
-/// The role of a person. `None` if they are suspended or gone.
+/// Returns a user's role, or `None` if the user is suspended or deleted.
 pub async fn present_role(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -65,7 +65,8 @@ pub async fn present_role(
     tx.fetch_optional(SQL, params![organisation, id]).await?.map(|row| row.word("role")).transpose()
 }
 
-/// The names of these people and programs, by id, without those that no longer exist.
+/// Returns display names for the given user, API token or channel IDs, omitting any that no longer
+/// exist.
 pub async fn emails(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -83,13 +84,14 @@ pub async fn emails(
         uuids "$2",
         " ORDER BY id"
     );
-    // A person may have acted through a link in a notification of a channel.
+    // A channel is the actor when someone follows a link in one of its notifications.
     let channels = among!(
         tx,
         "SELECT id, 'channel ' || name AS name FROM channels WHERE organisation_id = $1 AND id ",
         uuids "$2",
         " ORDER BY id"
     );
+
     let mut rows = tx.fetch_all(people, params![organisation, ids.clone()]).await?;
     if rows.len() < ids.len() {
         rows.extend(tx.fetch_all(tokens, params![organisation, ids.clone()]).await?);
@@ -100,7 +102,7 @@ pub async fn emails(
     rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
 }
 
-/// Deletes a person and their sessions.
+/// Deletes a user, along with their sessions and recovery codes.
 pub(super) async fn remove(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -117,7 +119,7 @@ pub(super) async fn remove(
     Ok(())
 }
 
-/// How many owners there are. Lock the organisation before you change that.
+/// Returns the number of owners. Lock the organisation before adding or removing an owner.
 pub async fn owners(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str =
         "SELECT COUNT(*) AS n FROM users WHERE organisation_id = $1 AND role = 'owner'";
@@ -125,7 +127,8 @@ pub async fn owners(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, St
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// Stores another role, and ends the person's sessions. `access::change_role` does the rest.
+/// Updates a user's role and invalidates their sessions. `access::change_role` handles the other
+/// effects of a role change.
 pub async fn change_role(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,4 +1,4 @@
-//! Parameters and columns, in the types that both databases have.
+//! Parameter and column types that work with both SQLite and PostgreSQL.
 
 use super::StoreError;
 use hyperverge_control_core::ids::{
@@ -12,7 +12,7 @@ use sqlx::{Postgres, Row as _, Sqlite};
 use std::convert::identity;
 use uuid::Uuid;
 
-/// A statement's parameter. `None` is a typed NULL, which PostgreSQL requires.
+/// A statement parameter. `None` represents a typed `NULL`, which PostgreSQL requires.
 #[derive(Debug, Clone)]
 pub enum Value {
     Int(Option<i64>),
@@ -21,9 +21,9 @@ pub enum Value {
     Text(Option<String>),
     Bytes(Option<Vec<u8>>),
     Uuid(Option<Uuid>),
-    /// For [`crate::among!`].
+    /// A list of IDs, for use with [`crate::among!`].
     Uuids(Vec<Uuid>),
-    /// For [`crate::among!`].
+    /// A list of strings, for use with [`crate::among!`].
     Texts(Vec<String>),
 }
 
@@ -142,7 +142,7 @@ impl_ids! {
     StatusPageId, StatusPostId, SubscriberId, SuppressionId, TraceId, TrialId, UserId, Uuid,
 }
 
-/// A row of a result.
+/// A row returned by a query.
 #[derive(Debug)]
 pub struct Row(pub(super) RowKind);
 
@@ -153,7 +153,8 @@ pub(super) enum RowKind {
 }
 
 impl Row {
-    /// Reads `column`: `row.get::<i64>("revision")?`, `row.get::<Option<String>>("reason")?`.
+    /// Reads a column by name, for example `row.get::<i64>("revision")?` or
+    /// `row.get::<Option<String>>("reason")?`.
     pub fn get<T: Column>(&self, column: &'static str) -> Result<T, StoreError> {
         match &self.0 {
             RowKind::Sqlite(row) => row.try_get(column),
@@ -163,7 +164,7 @@ impl Row {
         .map_err(|error| StoreError::Column { column, source: Box::new(error) })
     }
 
-    /// Reads `column` as JSON text.
+    /// Deserialises a text column that contains JSON.
     pub fn json<T: serde::de::DeserializeOwned>(
         &self,
         column: &'static str,
@@ -173,7 +174,7 @@ impl Row {
             .map_err(|error| StoreError::Column { column, source: Box::new(error) })
     }
 
-    /// Reads `column` as a type with `FromStr`.
+    /// Parses a text column using `FromStr`.
     pub fn word<T>(&self, column: &'static str) -> Result<T, StoreError>
     where
         T: std::str::FromStr,
@@ -183,7 +184,7 @@ impl Row {
         text.parse().map_err(|error: T::Err| StoreError::Column { column, source: Box::new(error) })
     }
 
-    /// Reads `column` as a type with `FromStr`, or NULL.
+    /// Parses a nullable text column using `FromStr`.
     pub fn optional_word<T>(&self, column: &'static str) -> Result<Option<T>, StoreError>
     where
         T: std::str::FromStr,

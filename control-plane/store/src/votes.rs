@@ -1,4 +1,5 @@
-//! What decides whether a region has a vote: its first checks of a target, and revoked agents.
+//! Stores the facts that decide whether a region may vote: whether it has been able to check the
+//! target, and whether its agents are revoked.
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
@@ -9,11 +10,13 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many rows about the past are read, the newest ones.
+/// Maximum number of historical rows to load. The most recent are kept.
 const PAST: i64 = 10_000;
 
-/// Stores what an agent's checks showed, by monitor and revision: when the first one started that
-/// succeeded or failed, or `None` for a refusal.
+/// Records whether an agent was able to check each `(monitor ID, revision)`.
+///
+/// Each value is the start time of the first check that succeeded or failed, or `None` if the agent
+/// rejected the check.
 pub async fn note_abilities(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -23,6 +26,7 @@ pub async fn note_abilities(
     if shown.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, able_at bigint],
         "UPDATE assignments SET able_at = COALESCE(l.able_at, assignments.able_at),
             has_refused = (assignments.has_refused OR l.able_at IS NULL)
@@ -36,7 +40,8 @@ pub async fn note_abilities(
     tx.execute(sql, params![organisation_id, region_id, agent_id, rows_text(rows)]).await.map(drop)
 }
 
-/// What is known about the present targets of these monitors, by monitor and region.
+/// Returns each region's eligibility to vote on a monitor's current target, keyed by
+/// `(monitor ID, region ID)`.
 pub async fn abilities(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -45,6 +50,7 @@ pub async fn abilities(
     if monitor_ids.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, MIN(a.able_at) AS able_at,
             COUNT(CASE WHEN a.has_refused THEN 1 END) AS refusals,
             MAX(CASE WHEN a.ended_at IS NULL THEN a.assigned_at END) AS assigned_at
@@ -58,10 +64,11 @@ pub async fn abilities(
         });
         Ok(((row.get("monitor_id")?, row.get("region_id")?), ability))
     };
+
     tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
 }
 
-/// What the checks of each revision of these monitors showed.
+/// Returns which regions were able to check each revision of the given monitors.
 pub async fn past_abilities(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -77,14 +84,14 @@ pub async fn past_abilities(
     })
 }
 
-/// Begins or ends the revocation of a region, after one of its agents was revoked or has enrolled.
+/// Updates a region's revocation state after one of its agents is revoked or enrolled.
 pub async fn follow_agents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    // Of two agents that are revoked at once, the second must see the first.
+    // Lock the region so that concurrent revocations see each other's changes.
     const LOCK: &str = "UPDATE regions SET id = id WHERE organisation_id = $1 AND id = $2";
     const END: &str = "UPDATE revocations SET until_at = $3
         WHERE organisation_id = $1 AND region_id = $2 AND until_at IS NULL AND EXISTS (SELECT 1
@@ -95,12 +102,13 @@ pub async fn follow_agents(
         AND NOT EXISTS (SELECT 1
             FROM revocations WHERE organisation_id = $1 AND region_id = $2 AND until_at IS NULL)
         ON CONFLICT (organisation_id, region_id, from_at) DO UPDATE SET until_at = NULL";
+
     tx.execute(LOCK, params![organisation_id, region_id]).await?;
     tx.execute(END, params![organisation_id, region_id, now]).await?;
     tx.execute(BEGIN, params![organisation_id, region_id, now]).await.map(drop)
 }
 
-/// The revocations that lasted until `since` or later.
+/// Returns the region revocations that are ongoing or ended at or after `since`.
 pub async fn revocations(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -116,7 +124,7 @@ pub async fn revocations(
     tx.fetch_all(SQL, params![organisation_id, since, PAST]).await?.iter().map(read).collect()
 }
 
-/// The regions whose agents are all revoked.
+/// Returns the regions whose agents are all revoked.
 pub async fn revoked_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,

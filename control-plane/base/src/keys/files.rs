@@ -1,9 +1,11 @@
-//! Key files: created at the first start, and readable only by their owner.
+//! Reads key files, creating them with owner-only permissions on first start.
 //!
-//! A file is written under another name, synced and linked into place. So after a crash there is a
-//! complete key or none. If two processes start together, one of them creates the key and both use
-//! it. The public half of the assignment key has its own file (`assignment.pub`), the only one that
-//! a process with just the role `api` opens.
+//! Each file is written under a temporary name, synced and then hard-linked into place, so a crash
+//! never leaves a partial key. If two processes start concurrently, one creates the key and both
+//! use it.
+//!
+//! The public assignment key is stored separately in `assignment.pub`, so that an API-only process
+//! never has to read the private assignment key.
 
 use super::kind::hexadecimal;
 use super::ring::{Key, Ring};
@@ -18,7 +20,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// Why a key cannot be used.
+/// An error that occurred while loading or creating a key.
 #[derive(Debug, thiserror::Error)]
 pub enum KeyFileError {
     #[error("key file {}", .path.display())]
@@ -42,17 +44,18 @@ pub enum KeyFileError {
 pub(super) const PUBLIC_FILE: &str = "assignment.pub";
 const PUBLIC_RULE: &str = "must be an ed25519 public key, 64 hexadecimal digits";
 
-/// What to do about a missing key.
+/// Determines what happens when a key file is missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Absent {
-    /// The installation is new, so create the key.
+    /// Generate the key. Used for a new installation.
     Make,
-    /// The installation already has keys, and a new one would not match them.
+    /// Return an error. Used for an existing installation, which would not recognise a new key.
     Refuse,
 }
 
-/// Reads the keys that `settings` contain or name. `with_assignment` is false for a process that
-/// does not sign assignments. It opens only the public half.
+/// Loads all keys, either inline from `settings` or from the key directory.
+///
+/// If `signs_assignments` is `false`, only the public part of the assignment key is loaded.
 pub fn open(
     settings: &Settings,
     with_assignment: bool,
@@ -62,6 +65,7 @@ pub fn open(
     let [link, assignment, session, wrapping] = KeyKind::ALL;
     let (link, session, wrapping) = (ring(link)?, ring(session)?, ring(wrapping)?);
     let keys = Keys::new([link, ring(assignment)?, session, wrapping]);
+
     let dir = settings.keys_dir();
     if !assignment.is_given(&settings.keys) && !dir.join(PUBLIC_FILE).exists() {
         let seeds = read(settings, assignment)?;
@@ -70,7 +74,7 @@ pub fn open(
     Ok(keys)
 }
 
-/// Reads one kind as [`open`] does, and creates nothing. Returns the fingerprints.
+/// Returns the fingerprints of one kind of key. Unlike [`load`], this never creates files.
 pub fn examine(
     settings: &Settings,
     kind: KeyKind,
@@ -80,12 +84,13 @@ pub fn examine(
     Ok(ring.keys.into_iter().map(|key| key.fingerprint).collect())
 }
 
-/// The private keys of one kind, from the settings or from their file.
+/// Reads the private keys of one kind from the settings or from the key file.
 pub fn read(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
     let given = &settings.keys;
     if kind == KeyKind::Session && !given.jwt_secret.is_empty() {
         return Ok(vec![derived(&given.jwt_secret)]);
     }
+
     let path = settings.keys_dir().join(kind.file());
     let (place, text) = match kind.is_given(given) {
         true => (format!("keys.{kind}"), kind.given(given).expose().to_owned()),
@@ -103,6 +108,7 @@ fn ring(
     if kind == KeyKind::Assignment && !with_assignment {
         return public_assignment_keys(settings).map(Ring::new);
     }
+
     let dir = settings.keys_dir();
     if absent == Absent::Make && !kind.is_given(&settings.keys) && !dir.join(kind.file()).exists() {
         make_dir(&dir)?;
@@ -119,6 +125,7 @@ fn public_assignment_keys(settings: &Settings) -> Result<Vec<Key>, KeyFileError>
         let keys = hexadecimal(&text).and_then(|raw| identity::public_keys(&raw));
         return Ok(keys.ok_or(wrong(PUBLIC_RULE))?.into_iter().map(Key::public).collect());
     }
+
     let seeds = read(settings, kind).map_err(|error| match error {
         KeyFileError::Missing(_) => wrong(
             "is missing: start a process with the role scheduler first, or copy the file from one",
@@ -146,7 +153,7 @@ fn derived(secret: &Secret) -> Seed {
     hash.finalize().into()
 }
 
-/// Writes a complete new file, or keeps the one that another process created first.
+/// Atomically creates a file. If another process creates it first, the existing file is kept.
 fn create(path: &Path, text: &str, mode: u32) -> Result<(), KeyFileError> {
     let draft = path.with_extension(format!("draft-{}", std::process::id()));
     let write = || -> io::Result<()> {
@@ -170,7 +177,7 @@ fn make_dir(dir: &Path) -> Result<(), KeyFileError> {
     made.map_err(|source| failed(dir, source))
 }
 
-/// Writes a key, readable only by its owner. Replaces an existing file.
+/// Writes a key file with owner-only permissions, replacing any existing file.
 pub(super) fn write_new(path: &Path, text: &str) -> Result<(), KeyFileError> {
     make_dir(path.parent().unwrap_or(Path::new(".")))?;
     match fs::remove_file(path) {
@@ -204,11 +211,13 @@ mod tests {
             let path = dir.path().join("keys").join(file);
             assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600, "{file}");
         }
+
         fs::remove_file(dir.path().join("keys/session.pem")).unwrap();
         let missing = open(&settings, true, Absent::Refuse);
         assert!(
             matches!(missing, Err(KeyFileError::Missing(path)) if path.ends_with("session.pem"))
         );
+
         let open_to_all = fs::Permissions::from_mode(0o644);
         fs::set_permissions(dir.path().join("keys/link.pem"), open_to_all).unwrap();
         assert!(matches!(
@@ -241,6 +250,7 @@ mod tests {
         assert_eq!(keys.link().to_bytes(), [7; 32]);
         assert!(!dir.path().join("keys/link.pem").exists());
         assert!(!dir.path().join("keys/session.pem").exists());
+
         settings.keys.link = Secret::new("nonsense");
         let error = open(&settings, true, Absent::Make).unwrap_err().to_string();
         assert!(error.starts_with("keys.link: must be an ed25519"), "{error}");

@@ -1,4 +1,5 @@
-//! The four kinds of keys, and their texts. A text has one key, or several during a rotation.
+//! The four kinds of key and their text encodings. An encoded value contains one key, or several
+//! during a rotation.
 
 use super::known::UnknownWord;
 use crate::settings::{KeysSettings, Secret};
@@ -14,7 +15,7 @@ pub type Seed = [u8; 32];
 const PEM_BEGIN: &str = "-----BEGIN";
 const PEM_END: &str = "-----END PRIVATE KEY-----";
 
-/// What a key is for.
+/// The purpose of a key.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, strum::EnumString, strum::IntoStaticStr,
 )]
@@ -22,7 +23,7 @@ const PEM_END: &str = "-----END PRIVATE KEY-----";
 pub enum KeyKind {
     /// Identifies the control plane to agents.
     Link,
-    /// Signs what agents must check.
+    /// Signs the monitor assignments sent to agents.
     Assignment,
     /// Signs access tokens.
     Session,
@@ -33,12 +34,12 @@ pub enum KeyKind {
 impl KeyKind {
     pub const ALL: [Self; 4] = [Self::Link, Self::Assignment, Self::Session, Self::Wrapping];
 
-    /// Its name in `[keys]` and in the database.
+    /// Returns the name used in the `[keys]` section and in the database.
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    /// Its file in the folder of the keys.
+    /// Returns the key's file name within the key directory.
     pub fn file(self) -> &'static str {
         match self {
             Self::Link => "link.pem",
@@ -48,12 +49,13 @@ impl KeyKind {
         }
     }
 
-    /// Whether agents and enrolment tokens must know it.
+    /// Returns `true` if agents and enrolment tokens need the corresponding public key.
     pub fn is_for_agents(self) -> bool {
         matches!(self, Self::Link | Self::Assignment)
     }
 
-    /// Whether the configuration contains it, so that no file is read.
+    /// Returns `true` if the key is set directly in the configuration instead of being read from a
+    /// file.
     pub fn is_given(self, settings: &KeysSettings) -> bool {
         !self.given(settings).is_empty()
             || (self == Self::Session && !settings.jwt_secret.is_empty())
@@ -68,7 +70,8 @@ impl KeyKind {
         }
     }
 
-    /// The wrapping key has no public half, so its fingerprint is a hash with its own prefix.
+    /// Returns a key's fingerprint. The wrapping key has no public key, so it uses a
+    /// domain-separated hash instead.
     pub fn fingerprint(self, seed: &Seed) -> String {
         if self != Self::Wrapping {
             return identity::fingerprint(&SigningKey::from_bytes(seed)).to_string();
@@ -84,13 +87,14 @@ impl KeyKind {
         }
     }
 
-    /// The keys in a text. Returns `None` if it has none, or a damaged one.
+    /// Parses one or more keys. Returns `None` if `text` contains no keys or an invalid key.
     pub(super) fn parse(self, text: &str) -> Option<Vec<Seed>> {
         let mut seeds = Vec::new();
         for piece in text.split_inclusive(PEM_END) {
             match piece.find(PEM_BEGIN).filter(|_| self != Self::Wrapping) {
                 Some(begin) => {
-                    // PEM allows any text before a block.
+                    // PEM allows arbitrary text before a block, so ignore anything there that isn't
+                    // a hex key.
                     seeds.extend(piece[..begin].split_whitespace().filter_map(thirty_two));
                     seeds.push(SigningKey::from_pkcs8_pem(&piece[begin..]).ok()?.to_bytes());
                 }
@@ -100,7 +104,7 @@ impl KeyKind {
         (!seeds.is_empty()).then_some(seeds)
     }
 
-    /// The text of its file.
+    /// Encodes keys in the format used by this kind's key file.
     pub(super) fn text(self, seeds: &[Seed]) -> String {
         let pem = |seed| {
             let pem = SigningKey::from_bytes(seed).to_pkcs8_pem(LineEnding::LF);
@@ -119,12 +123,12 @@ impl std::fmt::Display for KeyKind {
     }
 }
 
-/// Keys in hexadecimal, with white space or commas between them.
+/// Parses hex-encoded keys separated by whitespace or commas.
 pub(super) fn hexadecimal(text: &str) -> Option<Vec<[u8; 32]>> {
     text.split(',').flat_map(str::split_whitespace).map(thirty_two).collect()
 }
 
-/// One key in each line.
+/// Hex-encodes keys, one per line.
 pub fn hexadecimal_lines(keys: &[[u8; 32]]) -> String {
     keys.iter().map(hex::encode).collect::<Vec<_>>().join("\n")
 }
@@ -149,6 +153,7 @@ mod tests {
         ] {
             assert_eq!(kind.parse(&text).as_ref(), Some(&seeds), "{text}");
         }
+
         for text in ["", &format!("{first}{}", &second[1..]), &first[..60]] {
             assert_eq!(kind.parse(text), None, "{text}");
         }

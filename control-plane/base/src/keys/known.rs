@@ -1,10 +1,10 @@
-//! What the database knows about keys: their fingerprints, and who trusts which.
+//! Key metadata stored in the database: fingerprints, rotation states and trusted key sets.
 
 use super::KeyKind;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
 
-/// The database has a word that this version does not know.
+/// The error returned when the database contains an unrecognised key kind or state.
 #[derive(Debug, thiserror::Error)]
 #[error("`{0}` is neither a kind nor a state of a key")]
 pub struct UnknownWord(String);
@@ -15,20 +15,20 @@ impl UnknownWord {
     }
 }
 
-/// The place of a key in a rotation.
+/// A key's stage in the rotation process.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumString, strum::IntoStaticStr,
 )]
 #[strum(serialize_all = "lowercase", parse_err_ty = UnknownWord, parse_err_fn = UnknownWord::of)]
 pub enum KeyState {
-    /// It is replaced, and still works until it is retired.
+    /// The key has been replaced, but remains valid until it is retired.
     Old,
     Current,
-    /// It becomes current when every running process has it.
+    /// The key is staged, and becomes current once every running process has loaded it.
     Next,
 }
 
-/// A key of the installation.
+/// The database's record of one of the installation's keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownKey {
     pub kind: KeyKind,
@@ -37,7 +37,7 @@ pub struct KnownKey {
     pub created_at: Timestamp,
 }
 
-/// A set of fingerprints. Its text is sorted, with spaces between them.
+/// A set of key fingerprints, formatted as a sorted, space-separated list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fingerprints(BTreeSet<String>);
 
@@ -46,13 +46,15 @@ impl Fingerprints {
         self.0.contains(fingerprint)
     }
 
-    /// Whether an agent or a token with these keys works with that one. Without any, it is from
-    /// before the first rotation, and knows the only keys that there are.
+    /// Returns `true` if an agent or token with this set trusts the given key.
+    ///
+    /// An empty set predates the first rotation, when only one key of each kind existed, so it
+    /// trusts any key.
     pub fn trusts(&self, fingerprint: &str) -> bool {
         self.0.is_empty() || self.contains(fingerprint)
     }
 
-    /// The kinds whose current key an agent or a token with these keys does not know.
+    /// Returns the agent-facing key kinds whose current key is not trusted by this set.
     pub fn lacks<'a>(&'a self, known: &'a [KnownKey]) -> impl Iterator<Item = KeyKind> + 'a {
         let needed =
             known.iter().filter(|it| it.state == KeyState::Current && it.kind.is_for_agents());

@@ -1,16 +1,16 @@
-//! The keys of one kind that a process has.
+//! Key rings, which hold a process's keys of one kind.
 
 use super::{KeyKind, KeyState, KnownKey, Seed};
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_protocol::identity::Fingerprint;
 
-/// One key.
+/// A key and its fingerprint.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Key {
     pub(super) fingerprint: String,
-    /// `None` for the assignment key of a process that is only `api`.
+    /// The private key material. An API-only process doesn't have this for the assignment key.
     pub(super) seed: Option<Seed>,
-    /// `None` for the wrapping key.
+    /// The public key, or `None` for the symmetric wrapping key.
     pub(super) public: Option<VerifyingKey>,
 }
 
@@ -30,7 +30,7 @@ impl Key {
     }
 }
 
-/// At least one key. The old ones come before the current one, and the next one after it.
+/// A non-empty list of keys in rotation order: old keys, the current key, then any staged key.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Ring {
     pub(super) keys: Vec<Key>,
@@ -38,7 +38,8 @@ pub(super) struct Ring {
 }
 
 impl Ring {
-    /// The first key is the current one until [`Self::arranged`] says otherwise.
+    /// Creates a ring whose first key is current. [`Self::reconcile`] may later select a different
+    /// key.
     pub(super) fn new(keys: Vec<Key>) -> Self {
         Self { keys, current: 0 }
     }
@@ -55,13 +56,15 @@ impl Ring {
         &self.keys[self.current]
     }
 
-    /// The old keys and the current one.
+    /// Returns the old keys followed by the current key.
     pub(super) fn active(&self) -> &[Key] {
         &self.keys[..=self.current]
     }
 
-    /// Its keys and those of `more` that the installation knows, in the order of `known`. Fails
-    /// with a key that is needed and missing.
+    /// Builds a ring that matches the order and states in `known`, using keys from `self` and
+    /// `extra`.
+    ///
+    /// If an old or current key is unavailable, returns it as the error.
     pub(super) fn arranged<'k>(
         &self,
         more: Option<&Self>,
@@ -69,6 +72,7 @@ impl Ring {
     ) -> Result<Self, &'k KnownKey> {
         let held = || self.keys.iter().chain(more.into_iter().flat_map(|ring| &ring.keys));
         let mut ring = Self::new(Vec::new());
+
         for one in known {
             if one.state == KeyState::Current {
                 ring.current = ring.keys.len();

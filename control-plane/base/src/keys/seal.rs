@@ -1,7 +1,7 @@
-//! Stored secrets: `1 ‖ nonce (24) ‖ XChaCha20-Poly1305`.
+//! Encrypts stored secrets as `version (1) ‖ nonce (24 bytes) ‖ XChaCha20-Poly1305 ciphertext`.
 //!
-//! The nonce is random, because 24 bytes are enough for any number of secrets. The first byte names
-//! the scheme, so that a later one can exist beside it.
+//! Nonces are random, which is safe for any number of secrets at this length. The version byte
+//! allows other schemes to be added later.
 
 use super::{KeyKind, Keys, Seed};
 use chacha20poly1305::aead::{Aead, Payload};
@@ -15,7 +15,7 @@ const SCHEME: u8 = 1;
 const NONCE_BYTES: usize = 24;
 const HELD: &str = "every process has a wrapping key";
 
-/// A stored secret cannot be decrypted.
+/// The error returned when a stored secret cannot be decrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SealError {
     #[error("sealed secret is of an unknown scheme")]
@@ -25,26 +25,30 @@ pub enum SealError {
 }
 
 impl Keys {
-    /// Encrypts `plain` for storage. `aad` binds the result to its row
-    /// (`channel/<organisation>/<id>`), so that nobody can move it to another one.
+    /// Encrypts `plaintext` for storage.
+    ///
+    /// `aad` binds the ciphertext to its row, such as `channel/<organisation>/<id>`, so that it
+    /// cannot be moved to another row.
     pub fn seal(&self, aad: &[u8], plain: &[u8]) -> Vec<u8> {
         seal(&self.wrapping(), aad, plain, &mut crate::clock::rng())
     }
 
-    /// Like [`Self::seal`], but the same text always gives the same result. Use it for what is sent
-    /// again with the same id.
+    /// Like [`Self::encrypt`], but the same input always produces the same ciphertext. Use this for
+    /// messages that are retried with the same ID.
     pub fn seal_repeatably(&self, aad: &[u8], plain: &[u8]) -> Vec<u8> {
         let key = self.wrapping();
         seal(&key, aad, plain, &mut StdRng::from_seed(hash(&key, aad, plain)))
     }
 
-    /// A hash with the oldest wrapping key, so it stays the same until that is retired. Without the
-    /// key, nobody can test a guess of `plain`.
+    /// Computes a keyed hash, so that guesses of `plaintext` cannot be tested without the key.
+    ///
+    /// This uses the oldest wrapping key, so the result is stable until that key is retired.
     pub fn hash(&self, purpose: &[u8], plain: &[u8]) -> [u8; 32] {
         hash(&self.rings()[KeyKind::Wrapping].oldest().seed.expect(HELD), purpose, plain)
     }
 
-    /// Decrypts what [`Self::seal`] returned for the same `aad`, with any key that is not retired.
+    /// Decrypts the output of [`Self::encrypt`], trying every wrapping key that is not retired.
+    /// `aad` must match.
     pub fn open_sealed(&self, aad: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
         let rings = self.rings();
         let mut seeds = rings[KeyKind::Wrapping].keys.iter().filter_map(|key| key.seed);

@@ -1,4 +1,4 @@
-//! Which key signs for whom during a rotation.
+//! Selects the right signing key for each purpose, including during a rotation.
 
 use super::ring::Key;
 use super::{Fingerprints, KeyKind, Keys};
@@ -6,7 +6,7 @@ use ed25519_dalek::{SigningKey, VerifyingKey};
 
 const HELD: &str = "every process has a link key, a session key and a public assignment key";
 
-/// The keys of an enrolment token.
+/// The public keys to embed in an enrolment token.
 #[derive(Debug)]
 pub struct TokenKeys {
     pub link: Vec<VerifyingKey>,
@@ -15,30 +15,33 @@ pub struct TokenKeys {
 }
 
 impl Keys {
-    /// The key of the link's handshake. A gateway shows it before it knows the agent, so it is the
-    /// oldest one, which every agent knows.
+    /// Returns the key for the agent handshake.
+    ///
+    /// A gateway presents this key before it knows which agent is connecting, so it uses the oldest
+    /// key, which all agents trust.
     pub fn link(&self) -> SigningKey {
         self.rings()[KeyKind::Link].oldest().signing().expect(HELD)
     }
 
-    /// The public halves of the old keys and the current one, the oldest first.
+    /// Returns the old and current public keys of the given kind, oldest first.
     pub fn public(&self, kind: KeyKind) -> Vec<VerifyingKey> {
         self.rings()[kind].active().iter().filter_map(|key| key.public).collect()
     }
 
-    /// The newest assignment key that an agent trusts. `None` in a process that is only `api`.
+    /// Returns the latest assignment key that an agent trusts, or `None` in an API-only process.
     pub fn assignment(&self, trusted: &Fingerprints) -> Option<SigningKey> {
         let ring = &self.rings()[KeyKind::Assignment];
         let newest = ring.keys.iter().rfind(|key| trusted.contains(&key.fingerprint));
         newest.unwrap_or(ring.oldest()).signing()
     }
 
-    /// Whether an agent trusts any key of this kind that is not retired.
+    /// Returns `true` if `trusted` includes at least one unretired key of the given kind.
     pub fn serves(&self, kind: KeyKind, trusted: &Fingerprints) -> bool {
         self.rings()[kind].keys.iter().any(|key| trusted.trusts(&key.fingerprint))
     }
 
-    /// Keys with which an agent works before and after the old ones are retired.
+    /// Returns the keys for an enrolment token, chosen so that the agent works both before and
+    /// after old keys are retired.
     pub fn for_token(&self) -> TokenKeys {
         let rings = self.rings();
         let (link, assignment) =
@@ -50,12 +53,12 @@ impl Keys {
         }
     }
 
-    /// Signs access tokens.
+    /// Returns the key that signs access tokens.
     pub fn session(&self) -> SigningKey {
         self.rings()[KeyKind::Session].current().signing().expect(HELD)
     }
 
-    /// The session key whose fingerprint begins with `key_id`.
+    /// Returns the public session key whose fingerprint starts with `key_id`.
     pub fn session_public(&self, key_id: &str) -> Option<VerifyingKey> {
         let is_named = |key: &&Key| key.fingerprint.starts_with(key_id);
         self.rings()[KeyKind::Session].keys.iter().find(is_named)?.public

@@ -1,4 +1,4 @@
-//! The keys of an installation as text, and as their files.
+//! Exports an installation's keys as strings or as key files.
 
 use super::files::PUBLIC_FILE;
 use super::ring::Ring;
@@ -6,7 +6,7 @@ use super::{KeyKind, Keys, Seed, hexadecimal_lines};
 use ed25519_dalek::SigningKey;
 use serde::{Deserialize, Serialize};
 
-/// 64 hexadecimal digits for each key, one in each line.
+/// All private keys in serialisable form. Each field contains one key per line, as 64 hex digits.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyTexts {
     link: String,
@@ -15,7 +15,7 @@ pub struct KeyTexts {
     wrapping: String,
 }
 
-/// A file in the folder of the keys.
+/// The name, contents and permissions of a file in the key directory.
 #[derive(Clone, PartialEq, Eq)]
 pub struct KeyFile {
     pub name: &'static str,
@@ -24,14 +24,14 @@ pub struct KeyFile {
 }
 
 impl KeyFile {
-    /// The files for these keys of one kind.
+    /// Returns the files needed to store the given keys.
     pub fn all(kind: KeyKind, seeds: &[Seed]) -> Vec<Self> {
         let private = Self { name: kind.file(), text: kind.text(seeds), mode: 0o600 };
         let public = (kind == KeyKind::Assignment).then(|| Self::public(seeds));
         [private].into_iter().chain(public).collect()
     }
 
-    /// The public halves of assignment keys.
+    /// Returns the file that contains the public assignment keys.
     pub(super) fn public(seeds: &[Seed]) -> Self {
         let public = |seed| SigningKey::from_bytes(seed).verifying_key().to_bytes();
         let text = hexadecimal_lines(&seeds.iter().map(public).collect::<Vec<_>>());
@@ -40,12 +40,12 @@ impl KeyFile {
 }
 
 impl Keys {
-    /// The private keys of one kind that this process has.
+    /// Returns this process's private keys of the given kind.
     pub fn seeds(&self, kind: KeyKind) -> Vec<Seed> {
         self.rings()[kind].keys.iter().filter_map(|key| key.seed).collect()
     }
 
-    /// `None` in a process without the assignment key.
+    /// Encodes all private keys. Returns `None` if this process lacks the private assignment key.
     pub fn to_texts(&self) -> Option<KeyTexts> {
         let [link, assignment, session, wrapping] =
             KeyKind::ALL.map(|kind| hexadecimal_lines(&self.seeds(kind)));
@@ -54,7 +54,7 @@ impl Keys {
 }
 
 impl KeyTexts {
-    /// `None` if a text is not a key.
+    /// Decodes the keys, returning `None` if any key is invalid.
     pub fn to_keys(&self) -> Option<Keys> {
         let ring = |kind: KeyKind, text| Some(Ring::of(kind, &kind.parse(text)?));
         Some(Keys::new([

@@ -1,4 +1,4 @@
-//! The options `--config` and `--set`, which every command with settings has.
+//! The `--config` and `--set` options, shared by every command that loads settings.
 
 use super::{Source, process_environment};
 use anyhow::Context;
@@ -6,19 +6,19 @@ use clap::Args;
 use hyperverge_protocol::settings::Override;
 use std::path::PathBuf;
 
-/// Where settings come from. The environment overrides the file, and `--set` overrides both.
+/// Configuration options. Environment variables override the file, and `--set` overrides both.
 #[derive(Debug, Args)]
 pub struct SettingsArgs {
-    /// Configuration file (TOML).
+    /// Path to the TOML configuration file.
     #[arg(long, value_name = "FILE", env = "HYPERVERGE_CONFIG")]
     config: Option<PathBuf>,
-    /// Sets one key, and overrides the file and the environment.
+    /// Sets a configuration key, overriding the file and environment variables.
     #[arg(long = "set", value_name = "SECTION.KEY=VALUE")]
     set: Vec<String>,
 }
 
 impl SettingsArgs {
-    /// The file, the environment and the flags, not read yet.
+    /// Collects the file path, environment variables and flags, without loading the configuration.
     pub fn source(&self) -> anyhow::Result<Source> {
         let mut flags = Vec::new();
         for pair in &self.set {

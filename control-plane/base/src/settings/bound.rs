@@ -1,25 +1,25 @@
-//! The addresses on which a process really listens.
+//! Updates the settings with the addresses that the process actually bound.
 
 use super::{Settings, Sources};
 use crate::one_host::{OneHost, host_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-/// Where this process listens. If the port is 0 in the settings, this has the one that was picked.
+/// The addresses that this process is listening on, with port 0 resolved to the assigned port.
 #[derive(Debug, Clone, Copy)]
 pub struct Bound {
     pub server: SocketAddr,
-    /// `None` without the role `gateway`.
+    /// The agent listener's address, or `None` if this process is not a gateway.
     pub link: Option<SocketAddr>,
 }
 
 impl Bound {
-    /// Returns `settings` with these addresses, and with the public URL that follows from them,
-    /// unless one is set.
+    /// Writes these addresses into `settings`, and infers the public URL if it is not configured.
     pub fn complete(&self, mut settings: Settings, sources: &Sources) -> Settings {
         settings.server.listen = self.server.to_string();
         if let Some(link) = self.link {
             settings.link.listen = link.to_string();
         }
+
         if !sources.is_set("server.public_url") {
             let host = OneHost::of(&settings);
             let kept = host.as_ref().and_then(OneHost::public_url);
@@ -32,7 +32,8 @@ impl Bound {
     }
 }
 
-/// `outside` stands for a listener on all addresses. Without it, loopback does.
+/// Derives a URL from the listen address. A wildcard address is replaced by `external_ip`, or by
+/// loopback if that is `None`.
 fn public_url(bound: SocketAddr, tls: bool, outside: Option<IpAddr>) -> String {
     let scheme = if tls { "https" } else { "http" };
     let host = match bound.ip() {

@@ -1,7 +1,7 @@
-//! Checks the rules of single values, beyond their types.
+//! Validates individual settings beyond what their types enforce.
 //!
-//! If another part of the program parses a value, its parser is also used here. So a value that is
-//! accepted at start is never refused later.
+//! Values are validated with the same parsers that later consume them, so a value accepted at
+//! startup is never rejected at run time.
 
 use super::postgres_urls;
 use super::{Settings, Sources, origin};
@@ -11,10 +11,10 @@ use sqlx::sqlite::SqliteConnectOptions;
 use std::net::SocketAddr;
 use url::Url;
 
-/// The shortest `JWT_SECRET`, in bytes.
+/// Minimum length of `JWT_SECRET`, in bytes.
 const JWT_SECRET_BYTES: usize = 32;
 
-/// A value that breaks a rule. Never shows the value of a secret.
+/// A validation error for one setting. The message never includes a secret's value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {key} {rule}")]
 pub struct SettingProblem {
@@ -36,7 +36,7 @@ impl Checker<'_> {
         }
     }
 
-    /// Notes the broken rule if `judged` is an error.
+    /// Records a validation error for `key` if `result` is an error.
     pub(super) fn judge<T, E: ToString>(&mut self, judged: Result<T, E>, key: &'static str) {
         if let Err(rule) = judged {
             self.require(false, key, rule.to_string());
@@ -56,7 +56,7 @@ impl Checker<'_> {
     }
 }
 
-/// Every broken rule of `settings`.
+/// Returns all validation errors in `settings`.
 pub(super) fn check(settings: &Settings, sources: &Sources) -> Vec<SettingProblem> {
     let mut checker = Checker { sources, problems: Vec::new() };
     server_and_link(settings, &mut checker);
@@ -74,9 +74,11 @@ fn server_and_link(settings: &Settings, checker: &mut Checker<'_>) {
     let server = &settings.server;
     checker.require(server.listen.parse::<SocketAddr>().is_ok(), "server.listen", ADDRESS);
     checker.require(settings.link.listen.parse::<SocketAddr>().is_ok(), "link.listen", ADDRESS);
+
     let url = Url::parse(&server.public_url).ok();
     let good = url.is_some_and(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
     checker.require(good, "server.public_url", "must be an http or https URL");
+
     for address in &settings.link.advertise {
         let good = is_host_and_port(address);
         checker.require(good, "link.advertise", format!("must be host:port, not {address:?}"));
@@ -86,17 +88,20 @@ fn server_and_link(settings: &Settings, checker: &mut Checker<'_>) {
         "link.advertise",
         "must hold at most 16 addresses",
     );
+
     checker.require(
         server.tls_cert.is_empty() == server.tls_key.is_empty(),
         "server.tls_cert",
         "and server.tls_key must be set together, or neither",
     );
+
     checker.networks(&server.trusted_proxies, "server.trusted_proxies");
     checker.require(
         server.trusted_proxies.len() <= TRUSTED_PROXIES,
         "server.trusted_proxies",
         format!("must hold at most {TRUSTED_PROXIES} networks"),
     );
+
     for entry in server.cors_origins.iter().filter(|entry| *entry != "*") {
         let judged = origin(entry).map_err(|rule| format!("entry {entry:?} {rule}"));
         checker.judge(judged, "server.cors_origins");
@@ -120,7 +125,8 @@ fn page_hosts(entries: &[String], checker: &mut Checker<'_>) {
     checker.require(entries.len() <= PAGE_HOSTS, "server.page_hosts", rule);
 }
 
-/// Checks the host like the target of a monitor. An IPv6 address needs no brackets.
+/// Returns `true` for a valid `host:port`. The host follows the same rules as a monitor target, and
+/// IPv6 brackets are optional.
 fn is_host_and_port(text: &str) -> bool {
     text.rsplit_once(':').is_some_and(|(host, port)| {
         let host = parse_endpoint(host).is_ok_and(|endpoint| endpoint.port.is_none());
@@ -141,6 +147,7 @@ fn database_and_keys(settings: &Settings, checker: &mut Checker<'_>) {
     if known {
         checker.judge(connects(url), "database.url");
     }
+
     let keys = &settings.keys;
     checker.require(
         keys.jwt_secret.is_empty() || keys.jwt_secret.expose().len() >= JWT_SECRET_BYTES,
@@ -154,7 +161,7 @@ fn database_and_keys(settings: &Settings, checker: &mut Checker<'_>) {
     );
 }
 
-/// Whether the database's client can read the URL. Its errors do not show the URL.
+/// Checks that the database driver can parse `url`. Error messages never include the URL.
 fn connects(url: &str) -> Result<(), String> {
     let unusable = |error: sqlx::Error| match error {
         sqlx::Error::Configuration(why) => format!("is not usable: {why}"),
@@ -179,6 +186,7 @@ fn mail_and_egress(settings: &Settings, checker: &mut Checker<'_>) {
 fn log_and_numbers(settings: &Settings, checker: &mut Checker<'_>) {
     checker.require(!settings.log.level.is_empty(), "log.level", "must not be empty");
     checker.judge(hyperverge_logging::filter(&settings.log.level), "log.level");
+
     checker.range(settings.retention.results_days, 1, 3_650, "retention.results_days");
     checker.range(settings.retention.uptime_days, 1, 3_650, "retention.uptime_days");
     let group_wait = settings.correlator.group_wait.as_millis();
@@ -189,6 +197,7 @@ fn log_and_numbers(settings: &Settings, checker: &mut Checker<'_>) {
         "liveness.grace",
         "must be between 1s and 1h",
     );
+
     let limits = &settings.limits;
     checker.range(limits.sessions, 1, 100_000, "limits.sessions");
     checker.range(limits.monitors, 1, 1_000_000, "limits.monitors");

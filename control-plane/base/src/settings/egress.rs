@@ -1,4 +1,4 @@
-//! `[egress]`: where the control plane's own requests may go, and by which way.
+//! Settings that control the destinations and proxy for the control plane's outbound requests.
 
 use super::Secret;
 use super::check::Checker;
@@ -6,22 +6,24 @@ use hyperverge_protocol::egress::{Proxy, ProxyScheme, no_proxy, parse_proxy};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// `[egress]`.
+/// The `[egress]` section, which restricts and routes outbound requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EgressSettings {
     /// Private networks that channels may reach, as CIDRs.
     pub allow: Vec<String>,
-    /// The same for webhooks of status page subscribers, which anybody can enter.
+    /// Private networks that status page subscriber webhooks may reach, as CIDRs. This is separate
+    /// because anyone can subscribe.
     pub subscribers: Vec<String>,
-    /// The proxy for all HTTP requests. Empty: none. Mail does not use it.
+    /// Optional proxy URL for all outbound HTTP requests. It is not used for email.
     pub proxy: Secret,
-    /// Domains, addresses and networks that are reached without the proxy.
+    /// Domains, IP addresses and networks that bypass the proxy.
     pub no_proxy: Vec<String>,
 }
 
 impl EgressSettings {
-    /// The proxy, or the rule that its URL breaks.
+    /// Parses the proxy URL, returning `None` if no proxy is configured or a validation message if
+    /// it is invalid.
     pub fn parsed_proxy(&self) -> Result<Option<Proxy>, InvalidProxyUrl> {
         let url = self.proxy.expose().trim();
         if url.is_empty() {
@@ -31,7 +33,7 @@ impl EgressSettings {
         proxy.map(Some).ok_or(InvalidProxyUrl)
     }
 
-    /// Whether `no_proxy` lists the host, a domain above it, or one of its addresses.
+    /// Returns `true` if `no_proxy` matches the host, a parent domain or any of its IP addresses.
     pub fn is_direct(&self, host: &str, addresses: &[IpAddr]) -> bool {
         no_proxy::lists(&self.no_proxy, host, addresses)
     }

@@ -1,10 +1,10 @@
-//! Why a configuration is not accepted.
+//! Errors that can occur while loading the configuration.
 
 use super::SettingProblem;
 use hyperverge_protocol::settings::SettingsError;
 use std::path::PathBuf;
 
-/// Keys whose value may come from a file or a secret manager.
+/// Settings whose values may be read from a file or a secret manager.
 pub(super) const SECRET_KEYS: [&str; 16] = [
     "database.url",
     "database.password",
@@ -23,10 +23,10 @@ pub(super) const SECRET_KEYS: [&str; 16] = [
     "secrets.aws_secret_access_key",
     "secrets.aws_session_token",
 ];
-/// The longest key file or configuration file that is read.
+/// Maximum size of a configuration or secret file, in bytes.
 pub(super) const FILE_BYTES: u64 = 1024 * 1024;
 
-/// Why the program does not start with this configuration.
+/// A configuration error that prevents the process from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     #[error("{}: {source}", .path.display())]

@@ -1,4 +1,4 @@
-//! Reads the configuration file and the environment, and remembers where each value came from.
+//! Loads settings from the configuration file and environment, tracking where each value came from.
 
 use super::error::{FILE_BYTES, LoadError, SECRET_KEYS};
 use super::{ReadSecret, ServerSettings, SettingProblem, Settings, check, managed, postgres_urls};
@@ -7,17 +7,18 @@ use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, lay};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// Variables without the prefix, as other tools commonly name them.
+/// Conventional environment variables that are accepted without the `HYPERVERGE_` prefix.
 const ALIASES: [(&str, &str); 3] = [
     ("DATABASE_URL", "database.url"),
     ("JWT_SECRET", "keys.jwt_secret"),
     ("LOG_LEVEL", "log.level"),
 ];
 
-/// The variable of `tls.ca_file`. It ends like those that name a secret's file, but is not one.
+/// The variable for `tls.ca_file`. Despite its `_FILE` suffix, it is a plain setting rather than a
+/// reference to a secret.
 const CA_FILE: &str = "HYPERVERGE_TLS__CA_FILE";
 
-/// The sources of a process's configuration. Each reload reads them again.
+/// The inputs from which a process's configuration is loaded. They are read again on each reload.
 #[derive(Clone, Default)]
 pub struct Source {
     pub file: Option<PathBuf>,
@@ -27,12 +28,12 @@ pub struct Source {
 
 impl std::fmt::Debug for Source {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // The environment contains secrets.
+        // Omit the environment, because it contains secrets.
         f.debug_struct("Source").field("file", &self.file).finish_non_exhaustive()
     }
 }
 
-/// Settings, with every error of their sources. A key with an error has its default.
+/// Loaded settings, along with any errors. Settings that failed to load keep their defaults.
 #[derive(Debug)]
 pub struct Loaded {
     pub settings: Settings,
@@ -41,7 +42,7 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    /// The settings, if there is no error.
+    /// Returns the settings, or all of the errors if there were any.
     pub fn into_result(self) -> Result<(Settings, Sources), LoadError> {
         match self.problems.is_empty() {
             true => Ok((self.settings, self.sources)),
@@ -50,19 +51,19 @@ impl Loaded {
     }
 }
 
-/// Where values came from, for messages.
+/// Records where each setting was defined, for use in error messages.
 #[derive(Debug, Clone, Default)]
 pub struct Sources {
     places: BTreeMap<String, String>,
 }
 
 impl Sources {
-    /// The file, variable or flag that set `key`.
+    /// Returns the file, environment variable or flag that set `key`.
     pub fn of(&self, key: &str) -> &str {
         self.places.get(key).map_or("defaults", String::as_str)
     }
 
-    /// Whether `key` was set.
+    /// Returns `true` if `key` was set explicitly.
     pub fn is_set(&self, key: &str) -> bool {
         self.places.contains_key(key)
     }
@@ -72,7 +73,7 @@ impl Sources {
     }
 }
 
-/// This process's environment, without variables that are not Unicode.
+/// Returns the process's environment variables, skipping any that are not valid Unicode.
 pub fn process_environment() -> Vec<(String, String)> {
     std::env::vars_os()
         .filter_map(|(name, text)| Some((name.into_string().ok()?, text.into_string().ok()?)))
@@ -80,16 +81,19 @@ pub fn process_environment() -> Vec<(String, String)> {
 }
 
 impl Source {
-    /// Combines the sources and checks every rule of single values. Flags override the environment,
-    /// which overrides the file, which overrides the defaults.
+    /// Loads and validates the settings. The order of precedence is flags, environment, file, then
+    /// defaults.
     ///
     /// # Errors
-    /// Only if the configuration file cannot be read or is not TOML.
+    ///
+    /// Fails only if the configuration file cannot be read or is not valid TOML. Other errors are
+    /// returned with the settings.
     pub fn read(&self, read_secret: ReadSecret<'_>) -> Result<Loaded, LoadError> {
         let text = self.file.as_deref().map(read_file).transpose()?;
         let mut problems = Vec::new();
         let mut overrides = from_environment(&self.environment, &mut problems);
         overrides.extend_from_slice(&self.flags);
+
         let place = self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
         let layered = lay::<Settings>(&place, text.as_deref(), &overrides);
         problems.extend(layered.problems.into_iter().map(LoadError::from));
@@ -98,6 +102,7 @@ impl Source {
         if problems.iter().any(is_syntax) {
             return Err(LoadError::Several(problems));
         }
+
         let mut settings = layered.settings;
         let mut sources = Sources::default();
         for key in text.as_deref().map(dotted_keys).unwrap_or_default() {
@@ -106,6 +111,7 @@ impl Source {
         for over in &overrides {
             sources.note(&over.key, &over.source_name);
         }
+
         let mut unread = Vec::new();
         for (key, source) in managed::sources(&settings) {
             let value = source.map_err(|error| error.to_string()).and_then(|source| {
@@ -120,15 +126,17 @@ impl Source {
             }
             settings = lay(&place, text.as_deref(), &overrides).settings;
         }
+
         trim(&mut settings);
         postgres_urls::complete(&mut settings);
         settings.certificates.is_set = sources.is_set("certificates.warn");
         if let Some(host) = OneHost::of(&settings) {
             use_defaults_of(&host, &mut settings.server, &sources);
         }
+
         let listen_is_given = overrides.iter().any(|over| over.key == "server.listen");
         let port = self.environment.iter().find(|(name, _)| name == "PORT");
-        if let Some((_, port)) = port.filter(|_| !listen_is_given) {
+        if !listen_is_given && let Some((_, port)) = port {
             match port.trim().parse() {
                 Ok(port) => {
                     settings.server.listen = with_port(&settings.server.listen, port);
@@ -137,6 +145,7 @@ impl Source {
                 Err(_) => problems.push(LoadError::Port(port.clone())),
             }
         }
+
         let mut broken = check::check(&settings, &sources);
         broken.retain(|problem| unread.iter().all(|other| other.key != problem.key));
         problems.extend(unread.into_iter().chain(broken).map(LoadError::from));
@@ -144,17 +153,20 @@ impl Source {
     }
 }
 
-/// People and other hosts reach an installation on one host without a reverse proxy.
+/// Applies the defaults for a single-host installation, which users and agents reach without a
+/// reverse proxy.
 fn use_defaults_of(host: &OneHost, server: &mut ServerSettings, sources: &Sources) {
     if !sources.is_set("server.listen") {
         "0.0.0.0:4000".clone_into(&mut server.listen);
     }
-    if let Some(url) = host.public_url().filter(|_| !sources.is_set("server.public_url")) {
+    if !sources.is_set("server.public_url")
+        && let Some(url) = host.public_url()
+    {
         server.public_url = url;
     }
 }
 
-/// Removes spaces around these values. Secrets keep theirs.
+/// Trims surrounding whitespace from addresses and the log level. Secrets are left unchanged.
 fn trim(settings: &mut Settings) {
     let Settings { server, link, mail, log, .. } = settings;
     let single = [
@@ -169,7 +181,7 @@ fn trim(settings: &mut Settings) {
     }
 }
 
-/// The keys that a valid configuration file sets.
+/// Returns the keys set in a valid configuration file, in `section.key` form.
 fn dotted_keys(text: &str) -> Vec<String> {
     let table: toml::Table = text.parse().unwrap_or_default();
     let mut keys = Vec::new();
@@ -181,7 +193,7 @@ fn dotted_keys(text: &str) -> Vec<String> {
     keys
 }
 
-/// `listen` with another port.
+/// Returns the address `listen` with its port replaced.
 pub fn with_port(listen: &str, port: u16) -> String {
     let host = listen.rsplit_once(':').map_or(listen, |(host, _)| host);
     format!("{host}:{port}")
@@ -197,6 +209,7 @@ fn from_environment(
             overrides.push(Override::new(key, text.clone(), name));
         }
     }
+
     for (name, text) in environment {
         let stem = name.strip_suffix("_FILE").filter(|_| is_ours(name) && name != CA_FILE);
         let over = Override::from_env(stem.unwrap_or(name), text);

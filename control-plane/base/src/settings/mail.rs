@@ -1,4 +1,4 @@
-//! `[mail]` and `[mail_oauth]`: the mail server, and how to sign in there.
+//! Settings for the SMTP server and its authentication.
 
 use super::Secret;
 use super::check::Checker;
@@ -6,46 +6,51 @@ use super::smtp_url::SmtpServer;
 use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};
 
-/// `[mail]`.
+/// The `[mail]` section, which configures outgoing email.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MailSettings {
     pub smtp_url: Secret,
     pub from: String,
-    /// Connections of one process to the server at once. Microsoft 365 allows three.
+    /// Maximum number of concurrent SMTP connections per process. Microsoft 365 allows three.
     pub connections: u32,
-    /// Mails to subscribers and of reports. 0: what is safe with this server.
+    /// Rate limit for subscriber and report emails. If 0, a safe default for the SMTP provider is
+    /// used.
     pub bulk_per_minute: u32,
     pub bulk_per_day: u32,
 }
 
 impl MailSettings {
-    /// How many mails that are no alerts may be sent in a minute and in 24 hours. The rest of the mailbox's
-    /// limits is for alerts. `None`: the server has no limit that we know.
+    /// Returns the maximum number of non-alert emails as `(per minute, per 24 hours)`, or `None` if
+    /// there is no known limit.
+    ///
+    /// The rest of the mailbox's quota is reserved for alerts.
     pub fn bulk_budget(&self) -> Option<(u32, u32)> {
         let server = SmtpServer::parse(self.smtp_url.expose()).ok()?;
         let safe = match server.host().to_lowercase().trim_end_matches('.') {
-            // A free account may send 500 a day.
+            // A free Gmail account can send 500 emails per day.
             "smtp.gmail.com" | "smtp.googlemail.com" => (u32::MAX, 400),
-            // A mailbox may send 30 a minute, and 10,000 a day.
+            // A Microsoft 365 mailbox can send 30 emails per minute and 10,000 per day.
             "smtp.office365.com" => (20, 8_000),
             _ => (u32::MAX, u32::MAX),
         };
+
         let or_safe = |set: u32, safe: u32| if set == 0 { safe } else { set };
         let budget = (or_safe(self.bulk_per_minute, safe.0), or_safe(self.bulk_per_day, safe.1));
         (budget != (u32::MAX, u32::MAX)).then_some(budget)
     }
 }
 
-/// `[mail_oauth]`: signs in to the mail server with XOAUTH2, as the user in `mail.smtp_url`.
+/// The `[mail_oauth]` section, which enables XOAUTH2 authentication for the user in
+/// `mail.smtp_url`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OauthSettings {
-    /// Empty: XOAUTH2 is not used.
+    /// The OAuth token endpoint. If empty, XOAUTH2 is disabled.
     pub token_url: String,
     pub client_id: String,
     pub client_secret: Secret,
-    /// Empty: the application signs in as itself (client credentials).
+    /// The OAuth refresh token. If empty, the client credentials grant is used.
     pub refresh_token: Secret,
     pub scope: String,
 }
@@ -68,6 +73,7 @@ pub(super) fn check(mail: &MailSettings, oauth: &OauthSettings, checker: &mut Ch
     let from = mail.from.parse::<lettre::message::Mailbox>();
     checker.require(from.is_ok(), "mail.from", "must be a mail address, such as Name <name@host>");
     checker.range(mail.connections, 1, 100, "mail.connections");
+
     if oauth.token_url.is_empty() {
         let rule = "must be set if other keys of [mail_oauth] are";
         return checker.require(*oauth == OauthSettings::default(), "mail_oauth.token_url", rule);
@@ -80,6 +86,7 @@ pub(super) fn check(mail: &MailSettings, oauth: &OauthSettings, checker: &mut Ch
         "mail_oauth.client_secret",
         "or mail_oauth.refresh_token must be set",
     );
+
     let Ok(server) = server else { return };
     let rule = "must have a user and TLS for [mail_oauth], such as \
                 smtp://alerts%40example.com@smtp.office365.com:587?tls=required";

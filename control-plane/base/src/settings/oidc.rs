@@ -1,4 +1,4 @@
-//! `[oidc]`: an OpenID Connect provider for sign-ins.
+//! Settings for single sign-on (SSO) with an OpenID Connect provider.
 
 use super::Secret;
 use super::check::Checker;
@@ -8,7 +8,7 @@ use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};
 
 const GOOGLE: &str = "https://accounts.google.com";
-/// The parameters that the protocol sets.
+/// Authorisation request parameters that the OIDC flow sets itself, and which cannot be overridden.
 const OWN_PARAMETERS: [&str; 9] = [
     "client_id",
     "code_challenge",
@@ -21,31 +21,31 @@ const OWN_PARAMETERS: [&str; 9] = [
     "state",
 ];
 
-/// The provider, and whom it admits.
+/// The `[oidc]` section, which configures the SSO provider and who may sign in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OidcSettings {
-    /// Empty: no provider.
+    /// The provider's issuer URL. If empty, SSO is disabled.
     pub issuer: String,
     pub client_id: String,
-    /// Empty for a public client.
+    /// The OAuth client secret. Leave this empty for a public client.
     pub client_secret: Secret,
-    /// The provider's name on the sign-in button.
+    /// The provider name shown on the sign-in button.
     pub name: String,
     pub scopes: Vec<String>,
-    /// The claim with a person's groups.
+    /// The claim that lists a user's groups.
     pub groups_claim: String,
-    /// `group=role`. The highest of a person's roles counts.
+    /// Mappings of the form `group=role`. A user in several groups gets the highest role.
     pub groups: Vec<String>,
-    /// The role of people whose groups have none. Empty: they may not sign in.
+    /// The role for users who are in no mapped group. If empty, those users cannot sign in.
     pub default_role: String,
-    /// The name or id of the organisation that the provider serves. Empty: the first one.
+    /// Name or ID of the organisation that uses this provider. Defaults to the first organisation.
     pub organisation: String,
-    /// Only people of these domains may sign in. Empty: all.
+    /// Email domains that may sign in. If empty, all domains are allowed.
     pub allowed_domains: Vec<String>,
-    /// Whether the people of that organisation may sign in with a password.
+    /// Whether the organisation's users may also sign in with a password.
     pub passwords: bool,
-    /// `name=value`: more parameters of the request that sends a person to the provider.
+    /// Extra parameters for the authorisation request, as `name=value`.
     pub parameters: Vec<String>,
 }
 
@@ -69,7 +69,7 @@ impl Default for OidcSettings {
 }
 
 impl OidcSettings {
-    /// The settings that decide about access.
+    /// Returns the access policy defined by these settings.
     pub fn policy(&self) -> Policy {
         Policy {
             groups: self.groups.iter().filter_map(|entry| group(entry)).collect(),
@@ -83,16 +83,20 @@ impl OidcSettings {
         if !self.issuer.is_empty() {
             checker.judge(parse_url(&self.issuer).map_err(|rule| rule.to_string()), "oidc.issuer");
         }
+
         let has_default = self.default_role.is_empty() || role(&self.default_role).is_some();
         checker.require(has_default, "oidc.default_role", "must be viewer, editor, admin or owner");
         let has_groups = self.groups.iter().all(|entry| group(entry).is_some());
         checker.require(has_groups, "oidc.groups", "must be entries such as \"ops=admin\"");
+
         for entry in &self.allowed_domains {
             let rule = format!("must be domains such as \"example.com\", not {entry:?}");
             checker.require(is_domain(&domain(entry)), "oidc.allowed_domains", rule);
         }
+
         let has_sign_in = self.passwords || !self.issuer.is_empty();
         checker.require(has_sign_in, "oidc.passwords", "may be false only with oidc.issuer");
+
         for entry in &self.parameters {
             let name = entry.split_once('=').map(|(name, _)| name.trim());
             let is_free =
@@ -109,7 +113,8 @@ fn role(text: &str) -> Option<Role> {
     text.trim().parse().ok()
 }
 
-/// The name of a group may contain `=`, as in LDAP.
+/// Parses a `group=role` mapping. This splits at the last `=`, because LDAP group names may contain
+/// that character.
 fn group(entry: &str) -> Option<(String, Role)> {
     let (group, text) = entry.rsplit_once('=')?;
     Some((group.trim().to_owned(), role(text)?))

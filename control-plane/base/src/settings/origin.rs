@@ -1,11 +1,11 @@
-//! Web origins, as browsers send them.
+//! Parsing and normalisation of web origins.
 
 use url::Url;
 
-/// The origin in `text`, as a browser writes it: lower case, without a default port.
+/// Parses an origin and normalises it as browsers do: lower case, without the default port.
 ///
 /// # Errors
-/// Returns the rule that `text` breaks.
+/// Returns a validation message if `text` is not a valid origin.
 pub fn origin(text: &str) -> Result<String, OriginError> {
     let url = Url::parse(text.trim()).map_err(|_| OriginError::Malformed)?;
     if !matches!(url.scheme(), "http" | "https") {

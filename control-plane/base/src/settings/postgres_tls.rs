@@ -1,4 +1,4 @@
-//! Gives `sslmode` and `sslrootcert` the meaning that they have for `psql`, where sqlx has another.
+//! Makes `sslmode` and `sslrootcert` behave as they do in `psql`, where sqlx differs.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use hyperverge_trust::Roots;
@@ -9,7 +9,7 @@ use url::Url;
 const MODE: [&str; 2] = ["sslmode", "ssl-mode"];
 const ROOT: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 
-/// `options` come from `url`.
+/// Adjusts `options`, which must have been parsed from `url`, to match libpq's TLS behaviour.
 pub(super) fn as_libpq(options: PgConnectOptions, url: &str) -> sqlx::Result<PgConnectOptions> {
     let (mode, root) = (options.get_ssl_mode(), parameter(url, &ROOT, "PGSSLROOTCERT"));
     let has_mode = parameter(url, &MODE, "PGSSLMODE").is_some();
@@ -27,7 +27,7 @@ pub(super) fn as_libpq(options: PgConnectOptions, url: &str) -> sqlx::Result<PgC
     })
 }
 
-/// What to try next if the server refuses a login because it has TLS, or because it has none.
+/// Returns the options to retry with if the server rejects a login for using, or not using, TLS.
 pub fn second_choice(options: &PgConnectOptions) -> Option<PgConnectOptions> {
     match options.get_ssl_mode() {
         PgSslMode::Allow => Some(options.clone().ssl_mode(PgSslMode::Require)),
@@ -36,14 +36,16 @@ pub fn second_choice(options: &PgConnectOptions) -> Option<PgConnectOptions> {
     }
 }
 
-/// Whether the URL asks for a verification, and names no authority for it.
+/// Returns `true` if the URL requires certificate verification but specifies no CA.
 pub(super) fn lacks_authority(url: &str) -> bool {
     let mode = PgConnectOptions::from_str(url).map(|options| options.get_ssl_mode());
     matches!(mode, Ok(PgSslMode::VerifyCa | PgSslMode::VerifyFull))
         && parameter(url, &ROOT, "PGSSLROOTCERT").is_none()
 }
 
-/// The value in the URL, or else in the environment. sqlx reads both, but does not tell.
+/// Looks up a connection parameter in the URL, falling back to an environment variable.
+///
+/// sqlx reads both sources, but doesn't expose the value that it found.
 fn parameter(url: &str, names: &[&str], variable: &str) -> Option<String> {
     let url = Url::parse(url).ok()?;
     let given = url.query_pairs().filter(|(name, _)| names.contains(&&**name)).last();
@@ -51,7 +53,7 @@ fn parameter(url: &str, names: &[&str], variable: &str) -> Option<String> {
     value.filter(|value| !value.is_empty())
 }
 
-/// The host's trust store as PEM. sqlx adds the public authorities.
+/// Returns the system trust store as PEM. sqlx adds the public root CAs itself.
 fn host_authorities() -> Vec<u8> {
     let roots = Roots::default().with_host_store();
     let texts = roots.added().iter().map(|der| BASE64_STANDARD.encode(der));

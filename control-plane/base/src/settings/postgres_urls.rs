@@ -1,8 +1,8 @@
-//! The servers in `[database] url`.
+//! Parses the list of PostgreSQL servers in `[database] url`.
 //!
-//! There are two ways to name several: URLs separated by commas, or one URL of libpq with several
-//! hosts (`postgres://user@a:5432,b/hyperverge`). A comma inside a password belongs to the
-//! password.
+//! Multiple servers can be given either as comma-separated URLs or as a libpq multi-host URL
+//! (`postgres://user@a:5432,b/hyperverge`). A comma inside a password is not treated as a
+//! separator.
 
 use super::{Secret, Settings, postgres_tls};
 use sqlx::postgres::PgConnectOptions;
@@ -11,16 +11,18 @@ use url::Url;
 
 const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
 
-/// The connection options of each server, in the order in which they are tried.
+/// Returns the connection options for each server, in the order in which they are tried.
 pub fn servers(text: &str) -> Result<Vec<PgConnectOptions>, sqlx::Error> {
     let options = |url: String| {
-        // Poolers refuse this parameter, and numbers are sent in binary form anyway.
+        // Omit `extra_float_digits`, because connection poolers reject it and numbers are sent in
+        // binary format anyway.
         postgres_tls::as_libpq(PgConnectOptions::from_str(&url)?.extra_float_digits(None), &url)
     };
     urls(text).into_iter().map(options).collect()
 }
 
-/// Whether both name the same databases on the same servers. Their logins may differ.
+/// Returns `true` if both lists refer to the same databases on the same servers, ignoring
+/// credentials.
 pub fn are_same_databases(one: &[PgConnectOptions], other: &[PgConnectOptions]) -> bool {
     let place = |server: &PgConnectOptions| {
         let database = server.get_database().unwrap_or(server.get_username()).to_owned();
@@ -29,7 +31,8 @@ pub fn are_same_databases(one: &[PgConnectOptions], other: &[PgConnectOptions]) 
     one.iter().map(place).eq(other.iter().map(place))
 }
 
-/// Puts `database.password` and `tls.ca_file` into `database.url`, so that every command uses them.
+/// Merges `database.password` and `tls.ca_file` into `database.url`, so that every command uses
+/// them.
 pub(super) fn complete(settings: &mut Settings) {
     let (text, password) = (settings.database.url.expose(), settings.database.password.expose());
     let ca_file = settings.tls.ca_file.as_str();
@@ -37,6 +40,7 @@ pub(super) fn complete(settings: &mut Settings) {
     if !is_postgres || (password.is_empty() && ca_file.is_empty()) {
         return;
     }
+
     let complete = |text: String| {
         let Ok(mut url) = Url::parse(&text) else { return text };
         if !password.is_empty() {
@@ -47,11 +51,12 @@ pub(super) fn complete(settings: &mut Settings) {
         }
         url.into()
     };
+
     let all: Vec<String> = urls(text).into_iter().map(complete).collect();
     settings.database.url = Secret::new(all.join(","));
 }
 
-/// One URL for each server.
+/// Expands the setting into one URL per server.
 pub fn urls(text: &str) -> Vec<String> {
     split(text).into_iter().flat_map(one_for_each_host).collect()
 }

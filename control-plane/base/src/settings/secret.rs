@@ -1,24 +1,24 @@
-//! A setting that must not be shown.
+//! A wrapper for sensitive settings.
 
 use serde::{Deserialize, Serialize};
 
-/// Text whose `Debug` shows only whether it is set.
+/// A string whose `Debug` output reveals only whether it is set.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Wraps `text`.
+    /// Wraps a sensitive string.
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
 
-    /// The text itself. Do not log it.
+    /// Returns the secret value, which must never be logged.
     pub fn expose(&self) -> &str {
         &self.0
     }
 
-    /// Whether nothing was set.
+    /// Returns `true` if the secret is unset.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

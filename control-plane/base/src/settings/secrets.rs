@@ -1,4 +1,5 @@
-//! `[secrets]`: the secret managers, and what organisations may read from them.
+//! The `[secrets]` section, which configures secret managers and the paths that organisations may
+//! read.
 
 use super::Secret;
 use super::check::Checker;
@@ -10,29 +11,31 @@ use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};
 
-/// `[secrets]`.
+/// The `[secrets]` configuration section.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SecretsSettings {
-    /// The paths that organisations may read: `[ORGANISATION=]manager:path`. Empty: none.
+    /// Paths that organisations may read, as `[ORGANISATION=]manager:path`. An empty list allows
+    /// nothing.
     pub allow: Vec<String>,
-    /// How often a named secret is read from its manager.
+    /// How often named secrets are refreshed from their secret manager.
     pub refresh: Span,
     pub vault_url: String,
     pub vault_token: Secret,
-    /// A file with the token, which is read for each request. Vault Agent writes such a file.
+    /// Path to a token file, such as the one written by Vault Agent. The file is read on every
+    /// request.
     pub vault_token_path: String,
     pub vault_namespace: String,
     pub aws_region: String,
-    /// Empty: the public endpoint of the region.
+    /// AWS Secrets Manager endpoint. If empty, the region's public endpoint is used.
     pub aws_url: String,
     pub aws_access_key_id: String,
     pub aws_secret_access_key: Secret,
     pub aws_session_token: Secret,
-    /// A role to use instead of keys, and the file with the token that may assume it.
+    /// IAM role to assume instead of using access keys. Requires `aws_web_identity_token_path`.
     pub aws_role_arn: String,
     pub aws_web_identity_token_path: String,
-    /// Empty: the public endpoint of the region's token service.
+    /// AWS STS endpoint. If empty, the region's public endpoint is used.
     pub aws_sts_url: String,
 }
 
@@ -58,18 +61,18 @@ impl Default for SecretsSettings {
 }
 
 impl SecretsSettings {
-    /// The paths that allow an organisation to read `source`.
+    /// Returns the allowed paths that grant the organisation access to `source`.
     pub fn granted(&self, organisation: OrganisationId, source: &SecretSource) -> Vec<String> {
         let grants = self.allow.iter().filter_map(|entry| entry.parse::<Grant>().ok());
         grants.filter_map(|grant| grant.covers(organisation, source)).collect()
     }
 
-    /// `refresh` in ms.
+    /// Returns the refresh interval.
     pub fn refresh_ms(&self) -> TimeDelta {
         TimeDelta::from_std(self.refresh.0)
     }
 
-    /// What the operator must still set before a manager can be read.
+    /// Describes the settings that `manager` requires, or returns `None` if it is fully configured.
     pub fn missing(&self, manager: Manager) -> Option<&'static str> {
         let has_token = !self.vault_token.is_empty() || !self.vault_token_path.is_empty();
         let has_keys = !self.aws_access_key_id.is_empty() && !self.aws_secret_access_key.is_empty();
@@ -91,10 +94,13 @@ impl SecretsSettings {
             let judged = entry.parse::<Grant>().map_err(|rule| format!("entry {entry:?} {rule}"));
             checker.judge(judged, "secrets.allow");
         }
+
         let rule = format!("must hold at most {SECRET_GRANTS} paths");
         checker.require(self.allow.len() <= SECRET_GRANTS, "secrets.allow", rule);
+
         let fits = (1..=86_400).contains(&self.refresh.0.as_secs());
         checker.require(fits, "secrets.refresh", "must be between 1s and 24h");
+
         for (url, key) in [
             (&self.vault_url, "secrets.vault_url"),
             (&self.aws_url, "secrets.aws_url"),
@@ -104,6 +110,7 @@ impl SecretsSettings {
                 checker.judge(parse_url(url), key);
             }
         }
+
         let fits = self.aws_region.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
         checker.require(fits, "secrets.aws_region", "must be a region such as eu-west-1");
     }

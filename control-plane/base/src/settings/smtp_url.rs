@@ -1,19 +1,19 @@
-//! Parses `[mail] smtp_url`: the server, its encryption and the login.
+//! Parses `[mail] smtp_url` into a server address, TLS mode and credentials.
 //!
-//! | URL | encryption |
+//! | URL | Encryption |
 //! |---|---|
-//! | `smtps://host` | TLS from the start (port 465) |
-//! | `smtp://host` | none (port 25) |
-//! | `smtp://host?tls=required` | STARTTLS, or no mail is sent |
+//! | `smtps://host` | Implicit TLS (port 465) |
+//! | `smtp://host` | None (port 25) |
+//! | `smtp://host?tls=required` | STARTTLS, without which no email is sent |
 //! | `smtp://host?tls=opportunistic` | STARTTLS if the server offers it |
 //!
-//! A name and password are only sent over TLS, or to this machine.
+//! Credentials are only sent over TLS or to a loopback address.
 
 use lettre::transport::smtp::authentication::Credentials;
 use std::net::IpAddr;
 use url::{Host, Url};
 
-/// Why an SMTP URL is not usable. The text follows the name of the setting.
+/// An error from parsing an SMTP URL. Messages are worded to follow the setting's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SmtpUrlRule {
     #[error("must be smtp://host:port or smtps://host:port")]
@@ -26,7 +26,7 @@ pub enum SmtpUrlRule {
     Encoding,
 }
 
-/// When TLS begins.
+/// How an SMTP connection is encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tls {
     Never,
@@ -56,6 +56,7 @@ impl SmtpServer {
         if !matches!(url.scheme(), "smtp" | "smtps") || url.host().is_none() {
             return Err(SmtpUrlRule::NotUrl);
         }
+
         let tls = tls(&url)?;
         let credentials = credentials(&url)?;
         let user = percent_decoded(url.username()).ok().filter(|user| !user.is_empty());
@@ -67,7 +68,7 @@ impl SmtpServer {
         }
     }
 
-    /// Whether nobody can listen to a login.
+    /// Returns `true` if credentials can be sent without risk of eavesdropping.
     pub(super) fn is_private(&self) -> bool {
         matches!(self.tls, Tls::Upgraded | Tls::FromTheStart) || is_here(&self.url)
     }
@@ -97,8 +98,9 @@ fn credentials(url: &Url) -> Result<Option<Credentials>, SmtpUrlRule> {
     Ok(Some(Credentials::new(percent_decoded(url.username())?, percent_decoded(password)?)))
 }
 
-/// Whether the server is on this machine, where nobody can listen in between. The `url` crate does
-/// not parse the hosts of `smtp` URLs, so an address may appear as a name.
+/// Returns `true` if the server is on the local machine, so that traffic can't be intercepted.
+///
+/// The `url` crate doesn't parse the hosts of `smtp` URLs, so an IP address may appear as a domain.
 fn is_here(url: &Url) -> bool {
     match url.host() {
         Some(Host::Domain("localhost")) => true,

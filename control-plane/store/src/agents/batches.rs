@@ -1,4 +1,4 @@
-//! Locks the lanes of many agents, and moves them past their batches.
+//! Locks the spool lanes of many agents at once, and advances them as batches are stored.
 
 use super::{AgentState, Batch};
 use crate::{Row, StoreError, Tx, listed_bytes, listed_id, rows_text};
@@ -8,16 +8,16 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// A lane that is locked until the commit.
+/// An agent's spool lane, locked until the transaction commits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LockedLane {
     pub organisation_id: OrganisationId,
     pub next_number: i64,
-    /// Whether the agent may take part.
+    /// The state of the agent that owns the lane.
     pub state: AgentState,
-    /// The version of the set that last changed the agent's assignments.
+    /// Version of the last assignment set that changed the agent's assignments.
     pub content_version: Option<i64>,
-    /// The newest session of the agent.
+    /// ID of the agent's latest session.
     pub session_id: Option<AgentSessionId>,
 }
 
@@ -34,7 +34,8 @@ macro_rules! lanes {
     };
 }
 
-/// Locks these agents and their lanes. All replicas use the same order, so they cannot deadlock.
+/// Locks the given agents and their lanes. Every replica locks in the same order, to avoid
+/// deadlocks.
 pub async fn lock_lanes(
     tx: &mut Tx,
     agent_ids: Vec<String>,
@@ -53,8 +54,10 @@ pub async fn lock_lanes(
     tx.fetch_all(sql, params![agent_ids]).await?.iter().map(read).collect()
 }
 
-/// Stores one batch of each agent, given with its organisation, and moves the lanes on. Fails with
-/// a conflict if a lane expects another number.
+/// Stores one batch per agent and advances each lane. Each entry is an organisation ID, an agent ID
+/// and a batch.
+///
+/// Fails with a conflict if a lane expects a different batch number.
 pub async fn insert_batches(
     tx: &mut Tx,
     batches: &[(OrganisationId, &str, Batch)],
@@ -69,6 +72,7 @@ pub async fn insert_batches(
             complete_through bigint],
         "INSERT INTO agent_batches (organisation_id, agent_id, lane, number, payload_hash, stored,
             duplicates, refused, complete_through, received_at) SELECT l.*, $2 FROM listed l");
+
     let rows = rows_text(batches.iter().map(|(organisation_id, agent_id, batch)| {
         json!({
             "organisation_id": listed_id(*organisation_id), "agent_id": agent_id,
@@ -78,14 +82,18 @@ pub async fn insert_batches(
             "complete_through": batch.complete_through,
         })
     }));
+
     if tx.execute(advance, params![&rows]).await? != batches.len() as u64 {
         return Err(StoreError::Conflict);
     }
     tx.execute(insert, params![rows, now]).await.map(drop)
 }
 
-/// Stores that each agent has reported everything up to its time. Lowers a stored time only if it
-/// is after `latest`, because then the clock was set back since. Returns how many changed.
+/// Records the time up to which each agent has reported all results, and returns the number of
+/// agents updated.
+///
+/// A stored time only decreases if it is later than `max_valid_time`, which means that the clock
+/// has been set back.
 pub async fn raise_complete_through(
     tx: &mut Tx,
     reported: &[(&str, Timestamp)],
@@ -94,6 +102,7 @@ pub async fn raise_complete_through(
     if reported.is_empty() {
         return Ok(0);
     }
+
     let sql = crate::listed!(tx, "$1", [id text, through bigint],
         "UPDATE agents SET complete_through = l.through FROM listed l WHERE agents.id = l.id
             AND (complete_through IS NULL OR complete_through < l.through OR complete_through > $2)");

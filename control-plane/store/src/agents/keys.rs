@@ -1,4 +1,4 @@
-//! An agent's own key, and the keys of the control plane that it trusts.
+//! Stores each agent's own key and the control plane keys that the agent trusts.
 
 use super::{Agent, read};
 use crate::params;
@@ -6,7 +6,7 @@ use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Fingerprints;
 use std::collections::BTreeMap;
 
-/// The agent whose first, present or next key has this fingerprint, in any organisation.
+/// Finds the agent, in any organisation, whose first, current or next key has this fingerprint.
 pub async fn find_by_key(tx: &mut Tx, key_id: &str) -> Result<Option<Agent>, StoreError> {
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
@@ -20,7 +20,7 @@ pub async fn announce_key(tx: &mut Tx, agent: &Agent, key_id: &str) -> Result<()
     tx.execute(SQL, params![agent.organisation_id, &agent.id, key_id]).await.map(drop)
 }
 
-/// Makes the announced key the agent's only one.
+/// Replaces the agent's key with the key that it announced.
 pub async fn use_next_key(tx: &mut Tx, agent: &Agent, public_key: &[u8]) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE agents SET public_key = $4, key_id = next_key_id, next_key_id = NULL
         WHERE organisation_id = $1 AND id = $2 AND next_key_id = $3";
@@ -28,7 +28,7 @@ pub async fn use_next_key(tx: &mut Tx, agent: &Agent, public_key: &[u8]) -> Resu
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Those of these agents that have replaced their first key, with the fingerprint of the present one.
+/// Returns the ID and current key fingerprint of each agent in `ids` that has rotated its key.
 pub async fn later_keys(
     tx: &mut Tx,
     ids: Vec<String>,
@@ -39,13 +39,13 @@ pub async fn later_keys(
     rows.iter().map(|row| Ok((row.get("id")?, row.get("key_id")?))).collect()
 }
 
-/// Stores which keys of the control plane the agent trusts.
+/// Records which control plane keys the agent trusts.
 pub async fn trust(tx: &mut Tx, id: &str, trusted: &Fingerprints) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE agents SET trusted_keys = $2 WHERE id = $1";
     tx.execute(SQL, params![id, trusted.to_string()]).await.map(drop)
 }
 
-/// The keys that each of these agents trusts.
+/// Returns the control plane keys that each of the given agents trusts.
 pub async fn trusted_keys(
     tx: &mut Tx,
     ids: Vec<String>,
@@ -58,7 +58,7 @@ pub async fn trusted_keys(
     rows.iter().map(|row| Ok((row.get("id")?, row.word("trusted_keys")?))).collect()
 }
 
-/// The agents of all organisations that may take part.
+/// Returns the enrolled agents of all organisations.
 pub async fn all_enrolled(tx: &mut Tx) -> Result<Vec<Agent>, StoreError> {
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id

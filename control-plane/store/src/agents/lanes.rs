@@ -1,4 +1,5 @@
-//! The next batch number of each agent and lane, and the batches that were stored.
+//! Tracks the next expected batch number for each agent and spool lane, and the batches already
+//! stored.
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
@@ -8,13 +9,13 @@ use hyperverge_control_core::time::Timestamp;
 /// The number of the next batch that a lane expects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LaneMark {
-    /// Wire `Lane`: 1 live, 2 backlog.
+    /// Numeric value of the protobuf `Lane` enum: 1 for live and 2 for backlog.
     pub lane: i64,
-    /// Starts at 1.
+    /// The next expected batch number, starting at 1.
     pub next_number: i64,
 }
 
-/// A stored batch.
+/// The metadata of a stored result batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Batch {
     pub lane: i64,
@@ -24,11 +25,11 @@ pub struct Batch {
     pub stored: i64,
     pub duplicates: i64,
     pub refused: i64,
-    /// The agent has reported everything up to this time. `None` if the batch does not say.
+    /// The time up to which the agent has reported all results, if the batch specifies it.
     pub complete_through: Option<Timestamp>,
 }
 
-/// The next number of each of the agent's lanes.
+/// Returns the next expected batch number for each of the agent's lanes.
 pub async fn lanes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -42,7 +43,7 @@ pub async fn lanes(
         .collect()
 }
 
-/// Raises the next number of a lane to `number`. Never lowers it.
+/// Advances a lane's next batch number to `number`. The number never decreases.
 pub async fn raise_lane(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -55,7 +56,8 @@ pub async fn raise_lane(
     Ok(tx.execute(SQL, params![organisation_id, agent_id, lane, number]).await? == 1)
 }
 
-/// The batch stored under this number; `None` also if retention has deleted it.
+/// Returns the batch with this number, or `None` if it was never stored or retention has deleted
+/// it.
 pub async fn find_batch(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,10 +1,11 @@
-//! Agents that give up their monitors: stopping, draining and ephemeral ones.
+//! Tracks agents that hand over their monitors because they are stopping, draining or ephemeral.
 
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 
-/// Stores that the agent of this session stops. Returns whether its region has another one online.
+/// Records that the agent in this session is shutting down. Returns `true` if another agent in its
+/// region is online.
 pub async fn leave(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -16,13 +17,14 @@ pub async fn leave(
     const OTHER: &str = "SELECT id FROM agents WHERE organisation_id = $1 AND region_id = $2
         AND state = 'enrolled' AND last_heartbeat_at IS NOT NULL AND lost_at IS NULL
         AND NOT has_left LIMIT 1";
+
     let left = tx.fetch_optional(LEAVE, params![organisation_id, agent_id, session_id]).await?;
     let Some(left) = left else { return Ok(false) };
     let region_id: RegionId = left.get("region_id")?;
     Ok(tx.fetch_optional(OTHER, params![organisation_id, region_id]).await?.is_some())
 }
 
-/// Begins or ends the draining of an agent.
+/// Starts or stops draining an agent.
 pub async fn set_draining(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,7 +1,7 @@
-//! Agents: their state, their last heartbeat, and how far each has reported.
+//! Stores agents, with their state, last heartbeat and reporting progress.
 //!
-//! An agent's id is the fingerprint of its first key, and unique in the whole installation. A connection
-//! shows only the key, and the agent's row names its organisation.
+//! An agent's ID is the fingerprint of its first key, and is unique across the installation. A
+//! connection presents only the key, so the organisation is looked up from the agent's row.
 
 mod batches;
 mod keys;
@@ -28,23 +28,23 @@ pub use presence::{
 };
 pub use reports::{SessionReport, store_reports};
 
-/// Whether an agent may take part.
+/// Whether an agent is allowed to connect and run checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum AgentState {
     Enrolled,
-    /// Two hosts seem to use its key. A person must check it.
+    /// Two hosts appear to be using the agent's key, so a user must review it.
     Quarantined,
-    /// Revoked for ever.
+    /// The agent is permanently revoked.
     Revoked,
 }
 
-/// The text is not a state of an agent.
+/// Error returned when parsing an unrecognised agent state.
 #[derive(Debug, thiserror::Error)]
 #[error("`{0}` is not a state of an agent")]
 pub struct UnknownAgentState(String);
 
 impl AgentState {
-    /// The word in the database.
+    /// Returns the string form stored in the database.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Enrolled => "enrolled",
@@ -69,7 +69,7 @@ impl std::str::FromStr for AgentState {
 pub struct Agent {
     pub organisation_id: OrganisationId,
     pub id: String,
-    /// Raw ed25519 key, 32 bytes.
+    /// The raw 32-byte Ed25519 public key.
     pub public_key: Vec<u8>,
     pub region_id: RegionId,
     pub region: String,
@@ -82,32 +82,32 @@ pub struct Agent {
     pub last_heartbeat_at: Option<Timestamp>,
     pub session_id: Option<AgentSessionId>,
     pub wall_skew_ms: Option<TimeDelta>,
-    /// The agent has reported everything up to this time.
+    /// The time up to which the agent has reported all results.
     pub complete_through: Option<Timestamp>,
-    /// The set that the agent says it works from.
+    /// Version of the assignment set that the agent reports it is running.
     pub accepted_version: Option<i64>,
     pub lost_at: Option<Timestamp>,
-    /// The enrolment token that it used last.
+    /// The enrolment token that the agent used most recently.
     pub token_id: Option<EnrollmentTokenId>,
     pub is_draining: bool,
     pub is_ephemeral: bool,
-    /// The fingerprint of `public_key`, if that is not its first key.
+    /// Fingerprint of `public_key`, if the agent has rotated away from its first key.
     pub key_id: Option<String>,
-    /// The fingerprint of a key that it has announced and not used yet.
+    /// Fingerprint of a new key that the agent has announced but not yet used.
     pub next_key_id: Option<String>,
-    /// The keys of the control plane that it knows.
+    /// The control plane keys that the agent trusts.
     pub trusted_keys: Fingerprints,
 }
 
-/// Which agents a list shows.
+/// Criteria for listing agents.
 #[derive(Debug, Clone)]
 pub struct AgentFilter {
     pub states: Vec<AgentState>,
-    /// The name of a region.
+    /// If set, only agents in the region with this name are listed.
     pub region: Option<String>,
 }
 
-/// An agent that enrols.
+/// The data needed to enrol an agent.
 #[derive(Debug, Clone)]
 pub struct NewAgent<'a> {
     pub organisation_id: OrganisationId,
@@ -118,8 +118,9 @@ pub struct NewAgent<'a> {
     pub version: &'a str,
 }
 
-/// Enrols an agent with its two lanes, and notes that its region has had an agent. Returns
-/// [`StoreError::Conflict`] if the key is already enrolled.
+/// Enrols an agent, creates its two spool lanes and records that its region has had an agent.
+///
+/// Returns [`StoreError::Conflict`] if the key is already enrolled.
 pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: Timestamp) -> Result<(), StoreError> {
     const AGENT: &str = "INSERT INTO agents (organisation_id, id, public_key, region_id, state,
             host_name, version, capabilities, enrolled_at)
@@ -128,6 +129,7 @@ pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: Timestamp) -> Result<(
         VALUES ($1, $2, 1, 1), ($1, $2, 2, 1)";
     const REGION: &str = "UPDATE regions SET first_agent_at = $3
         WHERE organisation_id = $1 AND id = $2 AND first_agent_at IS NULL";
+
     let values = params![
         new.organisation_id,
         new.id,
@@ -143,7 +145,7 @@ pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: Timestamp) -> Result<(
     super::votes::follow_agents(tx, new.organisation_id, new.region_id, now).await
 }
 
-/// The agent with this id, in any organisation.
+/// Finds an agent by ID in any organisation.
 pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
@@ -151,7 +153,7 @@ pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
     tx.fetch_optional(SQL, params![id]).await?.as_ref().map(read).transpose()
 }
 
-/// A page of the organisation's agents in the order of their ids, after `after`.
+/// Returns a page of an organisation's agents, sorted by ID and starting after the ID `after`.
 pub async fn list(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -163,14 +165,14 @@ pub async fn list(
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.organisation_id = $1 AND a.id > $2 AND ($4 OR r.name = $5) AND a.state ",
         texts "$6", " ORDER BY a.id LIMIT $3");
+
     let states: Vec<String> = filter.states.iter().map(|it| it.as_str().to_owned()).collect();
     let (any_region, region) = (filter.region.is_none(), filter.region.as_deref().unwrap_or(""));
     let values = params![organisation_id, after.unwrap_or(""), limit, any_region, region, states];
     tx.fetch_all(sql, values).await?.iter().map(read).collect()
 }
 
-/// Changes whether the agent may take part. Returns whether that was a change. A revoked agent
-/// stays revoked.
+/// Sets an agent's state, returning `true` if it changed. A revoked agent can't be reinstated.
 pub async fn set_state(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -183,6 +185,7 @@ pub async fn set_state(
         RETURNING region_id";
     let values = params![organisation_id, id, state.as_str(), reason];
     let Some(changed) = tx.fetch_optional(SQL, values).await? else { return Ok(false) };
+
     if state == AgentState::Revoked {
         let now = tx.now().await?;
         super::votes::follow_agents(tx, organisation_id, changed.get("region_id")?, now).await?;
@@ -190,8 +193,8 @@ pub async fn set_state(
     Ok(true)
 }
 
-/// Those of these agents that may not take part, with their state. A gateway asks this every second
-/// for its sessions.
+/// Returns the agents in `ids` that are quarantined or revoked, with their state. Each gateway
+/// polls this every second for its sessions.
 pub async fn barred(
     tx: &mut Tx,
     ids: Vec<String>,

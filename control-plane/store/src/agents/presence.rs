@@ -1,5 +1,7 @@
-//! What a session reports about its agent. Each write names the session, so that an older session
-//! that still runs somewhere cannot overwrite the newer one.
+//! Stores each agent's session, liveness and trust state.
+//!
+//! A session's writes include its ID, so that a stale session that is still running cannot
+//! overwrite the current session.
 
 use super::AgentState;
 use crate::limits::{SETTLE_AFTER_LOSS_MS, SETTLE_MS};
@@ -10,7 +12,7 @@ use hyperverge_control_core::shared_key::Processes;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::AgentTrust;
 
-/// What an agent says about itself when its session begins.
+/// Information that an agent sends about itself at the start of a session.
 #[derive(Debug, Clone)]
 pub struct Hello<'a> {
     pub session_id: AgentSessionId,
@@ -18,11 +20,11 @@ pub struct Hello<'a> {
     pub version: &'a str,
     pub host_name: &'a str,
     pub capabilities: &'a [String],
-    /// The agent's wall clock minus the database's. People see it, and nothing else uses it.
+    /// The agent's wall clock minus the database clock. Used for display only.
     pub wall_skew_ms: TimeDelta,
 }
 
-/// Locks the agent, and returns the processes of its newest sessions.
+/// Locks the agent's row and returns the process IDs of its most recent sessions.
 pub async fn lock_processes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -33,6 +35,7 @@ pub async fn lock_processes(
     const LOCKING: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
         process_returns AS returns FROM agents WHERE organisation_id = $1 AND id = $2
         FOR NO KEY UPDATE";
+
     let sql = tx.for_update(PLAIN, LOCKING);
     let Some(row) = tx.fetch_optional(sql, params![organisation_id, agent_id]).await? else {
         return Ok(Processes::default());
@@ -40,8 +43,9 @@ pub async fn lock_processes(
     Ok(from_row!(row => Processes { get: newest, replaced, returns; }))
 }
 
-/// Makes this session the agent's newest, and counts as a heartbeat. Returns false if the agent may
-/// not take part.
+/// Makes this the agent's current session and records a heartbeat.
+///
+/// Returns `false` if the agent is not in the enrolled state.
 pub async fn begin_session(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -55,6 +59,7 @@ pub async fn begin_session(
             has_left = FALSE, settled_at = CASE WHEN has_left OR last_heartbeat_at IS NULL THEN $10
                 WHEN lost_at IS NOT NULL THEN $11 ELSE settled_at END
         WHERE organisation_id = $1 AND id = $2 AND state = 'enrolled'";
+
     let capabilities = json_text("capabilities", &hello.capabilities)?;
     let values = params![
         organisation_id,
@@ -74,7 +79,7 @@ pub async fn begin_session(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Marks the agent as offline from `now` on.
+/// Marks the agent as offline. Returns `false` if it was already offline.
 pub async fn mark_lost(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -86,7 +91,7 @@ pub async fn mark_lost(
     Ok(tx.execute(SQL, params![organisation_id, agent_id, now]).await? == 1)
 }
 
-/// Marks the agent as online again.
+/// Marks the agent as online. Returns `false` if it was already online.
 pub async fn mark_found(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -97,7 +102,7 @@ pub async fn mark_found(
     Ok(tx.execute(SQL, params![organisation_id, agent_id]).await? == 1)
 }
 
-/// When an agent last reported, and whether it is offline.
+/// An agent's last heartbeat time and liveness state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heartbeat {
     pub id: String,
@@ -108,7 +113,7 @@ pub struct Heartbeat {
     pub is_ephemeral: bool,
 }
 
-/// The last heartbeat of each agent in `state`, by id.
+/// Returns the last heartbeat of each agent in `state`, ordered by agent ID.
 pub async fn heartbeats(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -126,7 +131,7 @@ pub async fn heartbeats(
         .collect()
 }
 
-/// Marks these agents as distrusted from `now` on.
+/// Marks the given agents as distrusted, starting at `now`.
 pub async fn lose_trust(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -139,11 +144,12 @@ pub async fn lose_trust(
         SELECT organisation_id, id, discredited_at FROM agents
         WHERE organisation_id = $1 AND discredited_at = $2 AND id ", texts "$3",
         " ON CONFLICT DO NOTHING");
+
     tx.execute(lost, params![organisation_id, now, agent_ids.clone()]).await?;
     tx.execute(noted, params![organisation_id, now, agent_ids]).await.map(drop)
 }
 
-/// Marks these agents as trusted again from `now` on.
+/// Marks the given agents as trusted again, starting at `now`.
 pub async fn regain_trust(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -154,11 +160,12 @@ pub async fn regain_trust(
         WHERE organisation_id = $1 AND id ", texts "$2", "");
     let noted = crate::among!(tx, "UPDATE discredits SET regained_at = $2
         WHERE organisation_id = $1 AND regained_at IS NULL AND agent_id ", texts "$3", "");
+
     tx.execute(regained, params![organisation_id, agent_ids.clone()]).await?;
     tx.execute(noted, params![organisation_id, now, agent_ids]).await.map(drop)
 }
 
-/// Every enrolled agent, by id.
+/// Returns the trust state of every enrolled agent, ordered by agent ID.
 pub async fn standings(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,6 @@
-//! Stores the heartbeats and accepted sets of many sessions at once, because results wait meanwhile.
+//! Stores agent heartbeats and accepted assignment set versions.
+//!
+//! Updates from many sessions are batched, because each write blocks result ingest.
 
 use crate::params;
 use crate::{Dialect, StoreError, Tx, listed_id, rows_text};
@@ -7,32 +9,37 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// What a session has reported since the last write.
+/// Updates received from a session since the last write.
 #[derive(Debug, Clone, Copy)]
 pub struct SessionReport<'a> {
     pub agent_id: &'a str,
     pub session_id: AgentSessionId,
-    /// `None` without a heartbeat.
+    /// The agent's clock skew, or `None` if no heartbeat was received.
     pub wall_skew_ms: Option<TimeDelta>,
     pub accepted_version: Option<i64>,
 }
 
-/// Returns the sessions that may go on. The agents of the others have a newer one, or sent a
-/// heartbeat although they may not take part.
+/// Stores the reports and returns the IDs of the sessions that may continue.
+///
+/// A session is omitted if it has been replaced, or if it sent a heartbeat for an agent that is no
+/// longer enrolled.
 pub async fn store_reports(
     tx: &mut Tx,
     reports: &[SessionReport<'_>],
     now: Timestamp,
 ) -> Result<BTreeSet<AgentSessionId>, StoreError> {
-    // Ingest locks agents in the same order.
+    // Lock agents in ID order, as ingest does, to avoid deadlocks.
     const LOCK: &str = "SELECT 1 FROM agents WHERE id = ANY($1) ORDER BY id FOR NO KEY UPDATE";
+
     if reports.is_empty() {
         return Ok(BTreeSet::new());
     }
+
     if tx.dialect() == Dialect::Postgres {
         let ids: Vec<String> = reports.iter().map(|it| it.agent_id.to_owned()).collect();
         tx.execute(LOCK, params![ids]).await?;
     }
+
     let sql = crate::listed!(tx, "$1", [agent text, sender uuid, skew bigint, accepted bigint],
         "UPDATE agents SET wall_skew_ms = COALESCE(l.skew, wall_skew_ms),
             last_heartbeat_at = CASE WHEN l.skew IS NULL THEN last_heartbeat_at ELSE $2 END,
@@ -48,6 +55,7 @@ pub async fn store_reports(
             "accepted": report.accepted_version,
         })
     });
+
     let stored = tx.fetch_all(sql, params![rows_text(rows), now]).await?;
     stored.iter().map(|row| row.get("session_id")).collect()
 }

@@ -1,6 +1,7 @@
-//! Marks the incidents whose alerts must be compared, so that nothing polls all open incidents.
+//! Marks incidents whose alerts need reconciling, which avoids polling all open incidents.
 //!
-//! A mark never changes. A comparison deletes only those that it read before the state, so none is lost.
+//! Marks are immutable. Reconciliation deletes only the marks that it read before loading the
+//! incident state, so a concurrently added mark is never lost.
 
 use crate::limits::GROUP_NEWS_MS;
 use crate::{Row, StoreError, Tx, listed_id, rows_text, states};
@@ -12,7 +13,7 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use uuid::Uuid;
 
-/// A mark with its id.
+/// A [`Mark`] paired with its row ID.
 pub type StoredMark = (Uuid, Mark);
 
 pub async fn insert(
@@ -23,6 +24,7 @@ pub async fn insert(
     if marks.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$3", [incident_id uuid, due_at bigint, announced_since bigint],
         "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at, announced_since)
         SELECT $1, incident_id, $2, due_at, announced_since FROM listed");
@@ -34,7 +36,9 @@ pub async fn insert(
         .map(drop)
 }
 
-/// Marks all open incidents after a change of a channel, a route, a suppression or an objective.
+/// Marks all open incidents for reconciliation by inserting a single wildcard mark.
+///
+/// Call this after changing a channel, route, suppression or SLO.
 pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT organisation_id, $2, $3, 0 FROM incidents
@@ -44,7 +48,7 @@ pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), Sto
         .map(drop)
 }
 
-/// Marks the open incidents of a monitor that was edited.
+/// Marks a monitor's open incidents for reconciliation after the monitor is edited.
 pub async fn monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -58,7 +62,8 @@ pub async fn monitor(
         .map(drop)
 }
 
-/// Replaces the marks of [`all`] by one for each group and each other incident.
+/// Replaces the wildcard marks from [`mark_all_open`] with one mark per incident group or ungrouped
+/// incident.
 pub async fn spread(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
     const ALL: &str = "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
     const EACH: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
@@ -70,10 +75,13 @@ pub async fn spread(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), 
     tx.execute(EACH, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
 }
 
-/// The incidents to compare at `now`, each with its organisation: those with a mark that is due, and those
-/// that an older version announced. Those with a time come first, such as a step of an escalation.
+/// Returns the `(organisation ID, incident ID)` pairs that need reconciling at `now`.
 ///
-/// While results wait, so does news of a group that people know. One comparison then covers more of it.
+/// This includes incidents with a due mark and incidents announced by an older release. Scheduled
+/// marks, such as escalation steps, come first.
+///
+/// While a result backlog is being ingested, updates to groups that have already paged are
+/// deferred, so that one pass covers more changes.
 pub async fn due(
     tx: &mut Tx,
     now: Timestamp,
@@ -88,6 +96,7 @@ pub async fn due(
         ORDER BY due_at DESC LIMIT $2";
     const OLDER: &str = "SELECT organisation_id, id AS incident_id FROM incidents
         WHERE resolved_at IS NULL AND announced_at IS NULL AND (paged OR told_quietly) LIMIT $1";
+
     let waits_from =
         if states::is_catching_up(tx, now).await? { now - GROUP_NEWS_MS } else { Timestamp::MAX };
     let mut rows = tx.fetch_all(MARKED, params![now, limit, waits_from]).await?;
@@ -95,7 +104,7 @@ pub async fn due(
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
 }
 
-/// The marks of these incidents.
+/// Returns the reconciliation marks for the given incidents.
 pub async fn of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -105,7 +114,7 @@ pub async fn of(
     tx.fetch_as(sql, params![organisation_id, ids.to_vec()], read).await
 }
 
-/// The marks of changes of these groups' members.
+/// Returns the marks created by changes to incidents in the given groups.
 pub async fn of_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -129,6 +138,7 @@ pub async fn delete(
     if marks.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$2", [incident uuid, mark uuid],
         "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id IN (SELECT incident FROM listed)
             AND (incident_id, id) IN (SELECT incident, mark FROM listed)");

@@ -1,6 +1,7 @@
-//! What the channels hold (`hyperverge_control_core::paging::compare`).
+//! Stores the alerts sent to each channel, as input to `hyperverge_control_core::paging::compare`.
 //!
-//! `alert_members` says which incidents an alert has. Its deliveries say what became of it.
+//! The `alert_members` table lists the incidents in each alert, and `deliveries` records whether
+//! the alert was delivered.
 
 pub mod marks;
 mod reception;
@@ -15,10 +16,11 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// How many rows one statement writes.
+/// Maximum number of rows written per statement.
 const TOGETHER: usize = 5_000;
 
-/// The rows of these incidents, and the other members of the open alerts that they lead.
+/// Returns the alert memberships of the given incidents. If an incident is the lead of an open
+/// alert, that alert's other members are included.
 pub async fn members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -28,12 +30,13 @@ pub async fn members(
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
     let led = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND NOT is_ended AND incident_id <> lead_id AND lead_id ", uuids "$2", "");
+
     let mut found = tx.fetch_as(own, params![organisation_id, ids.to_vec()], read).await?;
     found.extend(tx.fetch_as(led, params![organisation_id, ids.to_vec()], read).await?);
     Ok(found)
 }
 
-/// Adds or replaces rows.
+/// Inserts or replaces alert memberships.
 pub async fn put(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -45,6 +48,7 @@ pub async fn put(
         SELECT $1, incident_id, channel_id, lead_id, level, event_number, is_ended FROM listed WHERE TRUE
         ON CONFLICT (organisation_id, incident_id, channel_id) DO UPDATE SET lead_id = excluded.lead_id,
             level = excluded.level, event_number = excluded.event_number, is_ended = excluded.is_ended");
+
     let row = |member: &HeldMember| {
         Ok(json!({
             "incident_id": listed_id(member.incident_id),
@@ -55,6 +59,7 @@ pub async fn put(
             "is_ended": member.is_ended,
         }))
     };
+
     for some in rows.chunks(TOGETHER) {
         let some: Vec<_> = some.iter().map(row).collect::<Result<_, StoreError>>()?;
         tx.execute(sql, params![organisation_id, rows_text(some.into_iter())]).await?;
@@ -62,8 +67,10 @@ pub async fn put(
     Ok(())
 }
 
-/// The messages so far of the alerts that these incidents lead. A reminder that an acknowledgement
-/// has withdrawn does not count, so it is due again if that is undone.
+/// Summarises the deliveries of each alert whose lead incident is in `lead_ids`.
+///
+/// Reminders cancelled by an acknowledgement are ignored, so that they become due again if the
+/// acknowledgement is undone.
 pub async fn outbox(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -78,6 +85,7 @@ pub async fn outbox(
             COUNT(CASE WHEN state = 'pending' THEN 1 END) AS pending
         FROM deliveries WHERE organisation_id = $1 AND incident_id ", uuids "$2",
         " GROUP BY incident_id, channel_id");
+
     let mut found = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, leads]).await? {
         let is_ended = row.get::<Option<Timestamp>>("ended_at")? == Some(row.get("at")?);

@@ -1,4 +1,6 @@
-//! Whether people were notified. Only a message that a receiver has accepted counts.
+//! Determines whether users were notified of an incident.
+//!
+//! A notification counts only once the receiver has accepted it.
 
 use crate::params;
 use crate::{StoreError, Tx};
@@ -6,8 +8,10 @@ use hyperverge_control_core::ids::{ChannelId, IncidentId, OrganisationId};
 use hyperverge_control_core::paging::Reception;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What became of these incidents in each channel, by incident and channel. A delivery in a summary
-/// shares its state. Retention deletes no delivery that waits or is dead, so a missing one was accepted.
+/// Returns delivery statuses, keyed by incident ID and then by channel ID.
+///
+/// A delivery that was merged into a summary takes the summary's state. A missing delivery is
+/// treated as accepted, because retention never deletes pending deliveries or dead letters.
 pub async fn receptions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -23,10 +27,12 @@ pub async fn receptions(
             AND d.event_number >= m.event_number AND d.channel_id = m.channel_id
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE m.organisation_id = $1 AND m.incident_id ", uuids "$2", " GROUP BY m.incident_id, m.channel_id");
+
     let mut found: BTreeMap<IncidentId, BTreeMap<ChannelId, Reception>> = BTreeMap::new();
     if ids.is_empty() {
         return Ok(found);
     }
+
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let reception = match row.get::<i64>("reception")? {
             0 => Reception::Failed,
@@ -38,7 +44,7 @@ pub async fn receptions(
     Ok(found)
 }
 
-/// Those of these incidents that have deliveries, of which none was accepted.
+/// Returns the incidents in `lead_ids` that have deliveries but no accepted delivery.
 pub async fn unaccepted(
     tx: &mut Tx,
     organisation_id: OrganisationId,

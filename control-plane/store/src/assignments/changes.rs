@@ -1,4 +1,4 @@
-//! Begins and ends assignments.
+//! Starts and ends assignments.
 
 use super::Assignment;
 use crate::params;
@@ -7,8 +7,9 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
-/// Stores new assignments, or resumes ended ones with the same first slot. Returns
-/// [`StoreError::Conflict`] if one of the regions has a current one.
+/// Inserts assignments, resuming any ended assignment that has the same first slot.
+///
+/// Returns [`StoreError::Conflict`] if a monitor is already assigned in the same region.
 pub async fn assign(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -25,6 +26,7 @@ pub async fn assign(
         DO UPDATE SET ended_at = NULL, last_slot = NULL, assigned_at = excluded.assigned_at,
             predecessor_through = excluded.predecessor_through, first_due_ms = excluded.first_due_ms
         WHERE assignments.ended_at IS NOT NULL");
+
     let rows = all.iter().map(|new| {
         json!({
             "monitor_id": listed_id(new.monitor_id),
@@ -39,12 +41,13 @@ pub async fn assign(
             "first_due_ms": new.first_due_ms,
         })
     });
+
     let stored = tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
     if stored == all.len() as u64 { Ok(()) } else { Err(StoreError::Conflict) }
 }
 
-/// Ends current assignments. Each has its monitor, its region and its last slot. Returns how many
-/// there were.
+/// Ends the assignments given as `(monitor ID, region ID, last slot)`, and returns the number
+/// ended.
 pub async fn end(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -56,6 +59,7 @@ pub async fn end(
         WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region
             AND ended_at IS NULL",
         hint "monitor_id IN (SELECT monitor FROM listed)");
+
     let rows = all.iter().map(|(monitor, region, slot)| {
         json!({ "monitor": listed_id(*monitor), "region": listed_id(*region), "slot": slot })
     });

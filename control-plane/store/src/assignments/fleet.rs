@@ -1,4 +1,4 @@
-//! An organisation's regions and agents, as the planner needs them.
+//! Loads an organisation's regions and agents for the planner.
 
 use crate::agents::AgentState;
 use crate::{StoreError, Tx};
@@ -8,15 +8,15 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
 
-/// Regions and agents.
+/// An organisation's regions and agents.
 #[derive(Debug, Clone)]
 pub struct Fleet {
-    /// Regions that have had an agent and are not retired.
+    /// Regions that have had at least one agent and are not retired.
     pub regions: Vec<Region>,
     pub agents: Vec<FleetAgent>,
 }
 
-/// An agent.
+/// The agent state that is relevant to planning assignments.
 #[derive(Debug, Clone)]
 pub struct FleetAgent {
     pub id: String,
@@ -26,29 +26,28 @@ pub struct FleetAgent {
     pub last_heartbeat_at: Option<Timestamp>,
     pub lost_at: Option<Timestamp>,
     pub complete_through: Option<Timestamp>,
-    /// Whether the agent is distrusted.
     pub distrusted: bool,
     pub version: String,
     pub settled_at: Option<Timestamp>,
-    /// It has announced that it stops.
+    /// Whether the agent has announced that it is shutting down.
     pub has_left: bool,
     pub is_draining: bool,
     pub trusted_keys: hyperverge_control_base::keys::Fingerprints,
 }
 
 impl FleetAgent {
-    /// Whether the agent may have assignments.
+    /// Returns `true` if the agent is enrolled, and therefore eligible for assignments.
     pub fn takes_part(&self) -> bool {
         self.state == AgentState::Enrolled
     }
 
-    /// Whether it can take monitors and orders.
+    /// Returns `true` if the agent is available to accept monitors and commands.
     pub fn is_online(&self) -> bool {
         let is_heard = self.last_heartbeat_at.is_some() && self.lost_at.is_none();
         self.takes_part() && is_heard && !self.has_left
     }
 
-    /// The agent as the planner sees it at `now`.
+    /// Returns the planner's view of the agent at `now`.
     pub fn at(&self, now: Timestamp) -> Agent {
         Agent {
             id: self.id.clone(),
@@ -67,8 +66,9 @@ impl FleetAgent {
     }
 }
 
-/// Reads the organisation's regions and agents, agents in the order of their ids. A revoked agent
-/// is left out once its monitors have moved.
+/// Loads the organisation's regions and agents, with agents ordered by ID.
+///
+/// A revoked agent is omitted once its monitors have been reassigned.
 pub async fn fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet, StoreError> {
     const AGENTS: &str = "SELECT id, region_id, state, capabilities, last_heartbeat_at, lost_at,
             complete_through, discredited_at, version, settled_at, has_left, is_draining,
@@ -77,6 +77,7 @@ pub async fn fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet
             SELECT 1 FROM assignments
             WHERE organisation_id = $1 AND agent_id = a.id AND ended_at IS NULL))
         ORDER BY id";
+
     let agents = tx.fetch_all(AGENTS, params![organisation_id]).await?;
     Ok(Fleet {
         regions: regions(tx, organisation_id).await?,
@@ -95,7 +96,7 @@ pub async fn fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet
     })
 }
 
-/// The regions that have had an agent and are not retired, by name.
+/// Returns the regions that have had an agent and are not retired, ordered by name.
 pub async fn regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -109,7 +110,7 @@ pub async fn regions(
     rows.iter().map(|row| Ok(from_row!(row => Region { get: id, name; .. is_private: row.get::<i64>("is_private")? == 1 }))).collect()
 }
 
-/// How many monitors the agent checks.
+/// Returns the number of monitors currently assigned to the agent.
 pub async fn count_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -121,8 +122,10 @@ pub async fn count_of(
     row.map_or(Ok(0), |row| row.get("monitors"))
 }
 
-/// The assignments with results of monitors that fail somewhere, and whether each fails. At most
-/// `limit` failures are read.
+/// Returns the assignments of monitors that are failing in at least one region.
+///
+/// Each assignment is paired with `true` if its own region is failing. Assignments without results
+/// are omitted. At most `limit` failing region states are read.
 pub async fn of_failing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -130,10 +133,12 @@ pub async fn of_failing(
 ) -> Result<Vec<(Current, bool)>, StoreError> {
     const SQL: &str = "SELECT monitor_id, region_id FROM region_states
         WHERE organisation_id = $1 AND failures > 0 ORDER BY monitor_id LIMIT $2";
+
     let mut failing: BTreeSet<(MonitorId, RegionId)> = BTreeSet::new();
     for row in tx.fetch_all(SQL, params![organisation_id, limit]).await? {
         failing.insert((row.get("monitor_id")?, row.get("region_id")?));
     }
+
     let monitors = failing.iter().map(|(monitor_id, _)| *monitor_id).collect();
     let current = super::current_of(tx, organisation_id, monitors).await?.into_iter();
     let judged = current.filter(|it| it.able_at.is_some() && it.refusal.is_none()).map(|it| {

@@ -1,5 +1,6 @@
-//! What ingest needs to know of an agent's assignments. It reads one row for each result, so the
-//! query has only these columns.
+//! Loads the assignment data that ingest needs.
+//!
+//! Ingest reads one assignment row per result, so the query selects as few columns as possible.
 
 use crate::{StoreError, Tx, gather, gathered, params};
 use hyperverge_control_core::assignment::Slots;
@@ -9,17 +10,18 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde::Deserialize;
 use std::collections::HashMap;
 
-/// A current or ended assignment of one agent.
+/// An agent's current or ended assignment.
 #[derive(Debug, Clone)]
 pub struct HeldAssignment {
     pub assigned: AssignedSlots,
-    /// Whether the agent has refused a check. `None` once a check has succeeded or failed.
+    /// Whether the agent has rejected a check. `None` once any check has succeeded or failed.
     pub has_refused: Option<bool>,
-    /// Whether the agent has refused the newest check since its last start. `None` without a refusal.
+    /// Whether the latest check was rejected since the agent last started, or `None` if it was not
+    /// rejected.
     pub is_refusal_current: Option<bool>,
 }
 
-/// Every assignment of these monitors in a region, by agent.
+/// Returns all assignments of the given monitors in a region, keyed by agent ID.
 pub async fn held_by(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -30,12 +32,14 @@ pub async fn held_by(
     if monitor_ids.is_empty() {
         return Ok(held);
     }
+
     let sql = gathered!(tx, "agent_id, revision, first_slot, last_slot, anchor_ms, interval_ms, first_due_ms, refusal,
         CASE WHEN able_at IS NOT NULL THEN NULL WHEN has_refused THEN 1 ELSE 0 END", bytes [], uuids ["monitor_id"],
         "FROM assignments WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
     let mut rows: Vec<HeldRow> =
         gather(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
     rows.sort_unstable_by_key(|row| (row.monitor_id, row.revision, row.first_slot));
+
     for row in rows {
         let HeldRow {
             monitor_id,
@@ -57,7 +61,7 @@ pub async fn held_by(
     Ok(held)
 }
 
-/// In the order of the columns.
+/// A row read by [`load_by_agent`]. The field order must match the query's column order.
 #[derive(Deserialize)]
 struct HeldRow {
     agent_id: String,

@@ -1,4 +1,4 @@
-//! Assignments, current and ended ones, and each agent's signed set.
+//! Storage for current and ended assignments, and for each agent's signed assignment set.
 
 mod changes;
 mod fleet;
@@ -28,40 +28,43 @@ pub use sets::{
 pub use signatures::{note_signed, signed_for_other_keys};
 pub use unplanned::{Unplanned, add_unplanned, is_on_its_way, remove_unplanned, unplanned};
 
-/// A stored assignment.
+/// The assignment of a monitor to one agent in a region.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assignment {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
-    /// Slot k is due at `anchor_ms` + k × `interval_ms`.
+    /// Index of the first slot to check. Slot `k` is due at `anchor_ms + k * interval_ms`.
     pub first_slot: i64,
     pub anchor_ms: Timestamp,
     pub interval_ms: TimeDelta,
-    /// When the first slot is due, if that is later than its beginning.
+    /// When the first check is due, if that is later than the start of its slot.
     pub first_due_ms: Option<Timestamp>,
     pub assigned_at: Timestamp,
     pub ended_at: Option<Timestamp>,
-    /// The last slot of an ended assignment.
+    /// Index of the last slot to check. Set once the assignment has ended.
     pub last_slot: Option<i64>,
-    /// How far the previous agent had reported, if it checked the same revision.
+    /// The time up to which the previous agent had reported results, if it checked the same
+    /// revision.
     pub predecessor_through: Option<Timestamp>,
-    /// When its first check started that succeeded or failed.
+    /// Start time of the first check that the agent was able to run, whether it succeeded or
+    /// failed.
     pub able_at: Option<Timestamp>,
-    /// Its agent refused the newest check: `current`, or `earlier` if it has restarted since.
+    /// Set if the agent rejected the latest check. The value is `current`, or `earlier` if the
+    /// agent has since restarted.
     pub refusal: Option<String>,
 }
 
 impl Assignment {
-    /// When its slots are due.
+    /// Returns the assignment's check schedule.
     pub fn slots(&self) -> Slots {
         let Self { anchor_ms, interval_ms, first_due_ms, .. } = *self;
         Slots { anchor_ms, interval_ms, first_due_ms }
     }
 }
 
-/// Reads the three columns of an assignment's slots.
+/// Reads the check schedule from an assignment row.
 pub(super) fn slots(row: &Row) -> Result<Slots, StoreError> {
     Ok(from_row!(row => Slots { get: anchor_ms, interval_ms, first_due_ms; }))
 }
@@ -80,7 +83,7 @@ impl From<Assignment> for Current {
     }
 }
 
-/// The current assignments of these monitors, by monitor and region.
+/// Returns the current assignments of the given monitors, ordered by monitor and region.
 pub async fn current_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -92,8 +95,8 @@ pub async fn current_of(
     tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
 }
 
-/// The newest ended assignment of each monitor and region without a current one. The next
-/// assignment continues after its last slot.
+/// Returns the most recently ended assignment for each monitor and region that is currently
+/// unassigned, so that the next assignment can continue from its last slot.
 pub async fn newest_ended(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Monitors as the planner reads them, and as agents receive them.
+//! Loads monitors for planning and for building agents' assignment sets.
 
 use crate::{StoreError, Tx, specs};
 use crate::{from_row, params};
@@ -13,13 +13,13 @@ pub struct PlannedMonitor {
     pub id: MonitorId,
     pub revision: i64,
     pub enabled: bool,
-    /// JSON with a marker in place of each secret.
+    /// The specification as JSON, with each secret replaced by a placeholder.
     pub open_spec: String,
     pub sealed_spec: Option<Vec<u8>>,
 }
 
 impl PlannedMonitor {
-    /// The JSON of the specification with its secrets.
+    /// Returns the specification as JSON, including its decrypted secrets.
     pub fn whole_spec(
         &self,
         keys: &Keys,
@@ -29,7 +29,7 @@ impl PlannedMonitor {
     }
 }
 
-/// What an agent must check for one monitor.
+/// The schedule and specification that an agent needs to check a monitor.
 #[derive(Debug)]
 pub struct AssignedMonitor {
     pub monitor_id: MonitorId,
@@ -38,11 +38,11 @@ pub struct AssignedMonitor {
     pub anchor_ms: Timestamp,
     pub interval_ms: TimeDelta,
     pub first_due_ms: Option<Timestamp>,
-    /// The JSON of the specification with its secrets, or an error if they cannot be read.
+    /// The specification as JSON including secrets, or an error if decryption failed.
     pub spec: Result<String, StoreError>,
 }
 
-/// The existing ones of these monitors, by id.
+/// Loads the given monitors in ID order, skipping any that no longer exist.
 pub async fn planned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -62,7 +62,8 @@ pub async fn planned(
         .collect()
 }
 
-/// Up to `limit` ids after `after`, of all monitors that exist or that an agent still has.
+/// Returns up to `limit` monitor IDs greater than `after`, including deleted monitors that are
+/// still assigned.
 pub async fn ids_after(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -79,8 +80,9 @@ pub async fn ids_after(
     rows.iter().map(|row| row.get("id")).collect()
 }
 
-/// What the agent must check for the monitors with these ids, in their order. The specification is
-/// that of the assigned revision, even if the monitor has changed since.
+/// Returns the agent's assigned monitors within an ID range, ordered by ID.
+///
+/// Each specification comes from the assigned revision, even if the monitor has since changed.
 pub async fn asked_of(
     tx: &mut Tx,
     keys: &Keys,
@@ -95,6 +97,7 @@ pub async fn asked_of(
         WHERE a.organisation_id = $1 AND a.agent_id = $2 AND a.ended_at IS NULL
             AND a.monitor_id >= $3 AND a.monitor_id < $4
         ORDER BY a.monitor_id";
+
     let values = params![organisation_id, agent_id, ids.start, ids.end];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter()

@@ -1,4 +1,4 @@
-//! Which agents have refused to check a monitor, so that the planner prefers others.
+//! Tracks which agents have rejected a monitor, so that the planner can prefer other agents.
 
 use crate::{StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
@@ -7,7 +7,8 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// Stores whether the agent refuses these monitors and revisions, and has refused ones planned again.
+/// Records whether the agent rejects each `(monitor ID, revision)`, and queues rejected monitors
+/// for replanning.
 pub async fn note_refusals(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -17,6 +18,7 @@ pub async fn note_refusals(
     if changed.is_empty() {
         return Ok(());
     }
+
     let note = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, refuses boolean],
         "UPDATE assignments SET refusal = CASE WHEN l.refuses THEN 'current' END
         FROM listed l WHERE assignments.organisation_id = $1
@@ -30,6 +32,7 @@ pub async fn note_refusals(
         SELECT organisation_id, id, revision FROM monitors
         WHERE organisation_id = $1 AND id IN (SELECT monitor_id FROM listed WHERE refuses)
         ON CONFLICT DO NOTHING");
+
     let rows = rows_text(changed.iter().map(|((monitor_id, revision), refuses)| {
         json!({ "monitor_id": listed_id(*monitor_id), "revision": revision, "refuses": refuses })
     }));
@@ -37,7 +40,8 @@ pub async fn note_refusals(
     tx.execute(plan, params![organisation_id, rows]).await.map(drop)
 }
 
-/// The agent has restarted, perhaps with another configuration.
+/// Marks an agent's rejections as stale after it restarts, because its configuration may have
+/// changed.
 pub async fn doubt_refusals(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -48,7 +52,7 @@ pub async fn doubt_refusals(
     tx.execute(SQL, params![organisation_id, agent_id]).await.map(drop)
 }
 
-/// The refusals of these monitors.
+/// Returns the agent rejections recorded for the given monitors.
 pub async fn refusals(
     tx: &mut Tx,
     organisation_id: OrganisationId,

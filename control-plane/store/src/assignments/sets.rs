@@ -1,5 +1,6 @@
-//! The newest signed set of each agent, and its parts. They hold secrets of monitors, so they are
-//! stored encrypted.
+//! Storage for each agent's latest signed assignment set.
+//!
+//! A set's parts contain monitor secrets, so they are encrypted at rest.
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
@@ -9,33 +10,35 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// A signed set.
+/// A signed assignment set, including its parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredSet {
     pub version: i64,
-    /// The hash of all parts. If it is unchanged, the set has only been renewed.
+    /// Hash of all parts. A new version with the same hash is only a renewal.
     pub content_hash: Vec<u8>,
-    /// Encoded wire `Envelope` with the `AssignmentSet`.
+    /// The wire-encoded `Envelope` containing the `AssignmentSet`.
     pub envelope: Vec<u8>,
-    /// Encoded wire `AssignmentPart`s.
+    /// The wire-encoded `AssignmentPart` messages.
     pub parts: Vec<Vec<u8>>,
     pub issued_at: Timestamp,
 }
 
-/// A signed set without its parts.
+/// A signed assignment set without its parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SetHead {
     pub version: i64,
     /// See [`StoredSet::content_hash`].
     pub content_hash: Vec<u8>,
-    /// Encoded wire `Envelope` with the `AssignmentSet`.
+    /// The wire-encoded `Envelope` containing the `AssignmentSet`.
     pub envelope: Vec<u8>,
     pub issued_at: Timestamp,
-    /// The lowest monitor id of each part; `None` if the parts are not ranges of ids.
+    /// The lowest monitor ID in each part, or `None` if the set is not partitioned by ID range.
     pub first_monitors: Option<Vec<MonitorId>>,
 }
 
-/// The agent's newest set, if it is newer than `held`. 0 means that the agent has none.
+/// Returns the agent's latest assignment set if it is newer than `agent_version`.
+///
+/// Pass 0 if the agent has no set yet.
 pub async fn newest_set(
     tx: &mut Tx,
     keys: &Keys,
@@ -47,9 +50,11 @@ pub async fn newest_set(
         WHERE organisation_id = $1 AND agent_id = $2 AND version > $3";
     const PARTS: &str = "SELECT sealed_payload FROM assignment_set_parts
         WHERE organisation_id = $1 AND agent_id = $2 ORDER BY part";
+
     let Some(row) = tx.fetch_optional(SET, params![organisation_id, agent_id, held]).await? else {
         return Ok(None);
     };
+
     let mut parts = Vec::new();
     let rows = tx.fetch_all(PARTS, params![organisation_id, agent_id]).await?;
     for (index, row) in (0i64..).zip(&rows) {
@@ -60,6 +65,7 @@ pub async fn newest_set(
         })?;
         parts.push(part);
     }
+
     Ok(Some(StoredSet {
         version: row.get("version")?,
         content_hash: row.get("content_hash")?,
@@ -69,8 +75,9 @@ pub async fn newest_set(
     }))
 }
 
-/// The newest set version of each of these agents. A gateway asks this every second for its
-/// sessions.
+/// Returns the latest assignment set version for each of the given agents.
+///
+/// Gateways poll this every second for their connected agents.
 pub async fn set_versions(
     tx: &mut Tx,
     agent_ids: Vec<String>,
@@ -82,7 +89,8 @@ pub async fn set_versions(
     rows.iter().map(|row| Ok((row.get("agent_id")?, row.get("version")?))).collect()
 }
 
-/// Replaces the agent's set. Returns false and changes nothing if a newer one is stored.
+/// Replaces the agent's assignment set. Returns `false`, without writing, if a newer set is already
+/// stored.
 pub async fn put_set(
     tx: &mut Tx,
     keys: &Keys,
@@ -101,8 +109,10 @@ pub async fn put_set(
     put(tx, keys, organisation_id, agent_id, &head, set.parts.len(), &parts).await
 }
 
-/// Replaces `head` and the `changed` parts of the agent's set, and keeps the other parts. Returns
-/// false if a newer set is stored, like [`put_set`].
+/// Replaces the header and the changed parts of the agent's assignment set, keeping the other
+/// parts.
+///
+/// Returns `false` if a newer set is already stored.
 pub async fn change_set(
     tx: &mut Tx,
     keys: &Keys,
@@ -140,6 +150,7 @@ async fn put(
         VALUES ($1, $2, $3, $4)
         ON CONFLICT (organisation_id, agent_id, part)
         DO UPDATE SET sealed_payload = excluded.sealed_payload";
+
     let values = params![
         organisation_id,
         agent_id,
@@ -152,6 +163,7 @@ async fn put(
     if tx.execute(SET, values).await? == 0 {
         return Ok(false);
     }
+
     tx.execute(GONE, params![organisation_id, agent_id, number(parts)]).await?;
     for (part, payload) in changed {
         let part = number(*part);
@@ -170,12 +182,12 @@ fn ids_bytes(ids: &[MonitorId]) -> Vec<u8> {
     ids.iter().flat_map(|id| *id.as_bytes()).collect()
 }
 
-/// The encryption binds a part to its agent and number.
+/// Returns the encryption context that binds a part's ciphertext to its agent and index.
 pub fn sealed_part_place(organisation_id: OrganisationId, agent_id: &str, part: i64) -> String {
     format!("set/{organisation_id}/{agent_id}/{part}")
 }
 
-/// The agent's newest set without its parts.
+/// Returns the header of the agent's latest assignment set.
 pub async fn set_head(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -204,9 +216,11 @@ pub async fn set_head(
     .transpose()
 }
 
-/// Handles an agent that holds a newer set (`held`) than any stored one, so its assignments are
-/// unknown. It gets a new set at once, and reports made with the held one do not count as complete.
-/// Returns whether that was new.
+/// Invalidates the stored set when an agent reports a newer version, which means that its
+/// assignments are unknown.
+///
+/// The agent is issued a new set immediately, and reports made under `agent_version` are not
+/// treated as complete. Returns `true` if this call invalidated the set.
 pub async fn doubt_set(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -221,8 +235,10 @@ pub async fn doubt_set(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Agents that need a new set: theirs was issued at or before `issued_before`, or after `now`
-/// because the clock was set back, or they have none.
+/// Returns the agents that need a new assignment set.
+///
+/// A new set is needed if the agent has none, if its set was issued at or before `issued_before`,
+/// or if the issue time is in the future because the clock went backwards.
 pub async fn due_for_renewal(
     tx: &mut Tx,
     organisation_id: OrganisationId,

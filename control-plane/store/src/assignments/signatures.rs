@@ -1,12 +1,14 @@
-//! Finds sets that a key rotation has outdated.
+//! Finds assignment sets that must be re-signed after a key rotation.
 
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::OrganisationId;
 
-/// Stores that the agent's set names the assignment keys `active`, and that its signer was chosen
-/// among `trusted`.
+/// Records the keys in effect when the agent's set was signed.
+///
+/// `active` contains the assignment keys listed in the set, and `trusted` contains the keys from
+/// which the signing key was chosen.
 pub async fn note_signed(
     tx: &mut Tx,
     (organisation_id, agent_id): (OrganisationId, &str),
@@ -19,7 +21,8 @@ pub async fn note_signed(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Agents whose sets were signed when the installation or the agent had other keys.
+/// Returns the agents whose sets were signed before the installation's active keys or the agent's
+/// trusted keys changed.
 pub async fn signed_for_other_keys(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,7 +1,7 @@
-//! Monitors that were created, changed or deleted since they were last planned.
+//! The planning queue: monitors that were created, changed or deleted since they were last planned.
 //!
-//! The transaction that changes a monitor adds it to this list. The transaction that writes the
-//! plan removes it.
+//! A monitor is enqueued in the transaction that changes it, and dequeued in the transaction that
+//! writes the plan.
 
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
@@ -9,15 +9,15 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
-/// A monitor to plan.
+/// A monitor waiting in the planning queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Unplanned {
     pub monitor_id: MonitorId,
-    /// The newest revision, or the last one of a deleted monitor.
+    /// The monitor's latest revision, even if the monitor has been deleted.
     pub revision: i64,
 }
 
-/// Adds monitors to the list, each with its newest revision.
+/// Adds `(monitor ID, latest revision)` pairs to the planning queue.
 pub async fn add_unplanned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -31,7 +31,7 @@ pub async fn add_unplanned(
     tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
-/// Up to `limit` monitors of the list, by id.
+/// Returns up to `limit` monitors from the planning queue, ordered by ID.
 pub async fn unplanned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -46,8 +46,9 @@ pub async fn unplanned(
     rows.iter().map(read).collect()
 }
 
-/// Removes monitors from the list, except those that have changed again. Their earlier revisions
-/// lose their secrets, because the plan assigns them to nobody.
+/// Removes monitors from the planning queue, unless they have changed again.
+///
+/// Also erases the secrets of their earlier revisions, which are no longer assigned to any agent.
 pub async fn remove_unplanned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -65,9 +66,11 @@ pub async fn remove_unplanned(
             AND NOT EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
                 AND a.monitor_id = monitor_revisions.monitor_id
                 AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)");
+
     if planned.is_empty() {
         return Ok(());
     }
+
     let rows = planned
         .iter()
         .map(|one| json!({ "monitor_id": listed_id(one.monitor_id), "revision": one.revision }));
@@ -76,7 +79,8 @@ pub async fn remove_unplanned(
     tx.execute(sql, values).await.map(drop)
 }
 
-/// Whether a monitor has changed after `since`, and one of its agents may not have the change yet.
+/// Returns `true` if the monitor changed after `since` and the change may not have reached all of
+/// its agents yet.
 pub async fn is_on_its_way(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,28 +1,29 @@
-//! Who caused an entry of the audit log.
+//! Identifies the actor behind an audit log entry.
 
 use crate::users::User;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Caller;
 
-/// A person, a program, the sign-in provider, or a command on the host.
+/// The actor behind an audit log entry: a user, an API client, the SSO provider or a command run on
+/// the host.
 #[derive(Debug, Clone)]
 pub struct Author {
     pub(super) organisation: OrganisationId,
-    /// Nil for an author without an account.
+    /// The account ID, or nil if the author has no account.
     pub(super) id: UserId,
-    /// `None`: the present name of `id`.
+    /// The name to record. If `None`, the current name is looked up from `id`.
     pub(super) name: Option<String>,
     pub(super) network: Option<Network>,
 }
 
 impl Author {
-    /// A person who acts on their own account without a session.
+    /// Creates the author for a user who acts on their own account without a session.
     pub fn person(user: &User, network: Network) -> Self {
         Self { id: user.id, ..Self::visitor(user.organisation, user.email.clone(), network) }
     }
 
-    /// A person who tries to sign in, and may have no account.
+    /// Creates the author for a sign-in attempt, which may not match any account.
     pub fn visitor(organisation: OrganisationId, name: String, network: Network) -> Self {
         Self { organisation, id: UserId::nil(), name: Some(name), network: Some(network) }
     }

@@ -1,4 +1,4 @@
-//! Writes the entries of a bulk request with two statements.
+//! Writes the audit log entries for a bulk request using only two statements.
 
 use super::{Act, Author};
 use crate::{StoreError, Tx, listed_id, params, rows_text};
@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::AuditEntryId;
 use hyperverge_control_core::people::Caller;
 use serde_json::{Value, json};
 
-/// Like [`super::record`], for any number. All get the time and the author of the first.
+/// Batch version of [`super::record`]. All entries share the same timestamp and author.
 pub async fn record_all(
     tx: &mut Tx,
     caller: &Caller,
@@ -20,9 +20,11 @@ pub async fn record_all(
         SELECT $1, l.id, a.at, a.actor_id, a.actor, a.origin, l.action, l.kind, l.subject_id,
             l.subject, l.changes
         FROM listed l JOIN audit_log a ON a.organisation_id = $1 AND a.id = $2");
+
     let mut acts = acts.into_iter();
     let Some(first) = acts.next() else { return Ok(()) };
     let first = super::insert(tx, &Author::from(caller), first).await?;
+
     let rows = acts.map(|act| {
         json!({
             "id": listed_id(clock::new_id::<AuditEntryId>()), "action": act.action, "kind": act.kind,

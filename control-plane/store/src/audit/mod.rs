@@ -1,4 +1,4 @@
-//! The audit log: who changed what. A change and its entry are committed together.
+//! The audit log. Each entry is committed in the same transaction as the change that it describes.
 
 mod author;
 mod many;
@@ -15,19 +15,19 @@ use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 
-/// What somebody did.
+/// An action to record in the audit log.
 #[derive(Debug)]
 pub struct Act<'a> {
-    /// A word such as `created`.
+    /// The action performed, such as `created`.
     pub action: &'static str,
-    /// A word such as `monitor`.
+    /// The type of the affected resource, such as `monitor`.
     pub kind: &'a str,
     pub id: String,
     pub name: &'a str,
     pub changes: Diff,
 }
 
-/// An entry of the log.
+/// A stored audit log entry.
 #[derive(Debug, Clone)]
 pub struct Entry {
     pub id: AuditEntryId,
@@ -41,30 +41,30 @@ pub struct Entry {
     pub changes: Changes,
 }
 
-/// Which entries to return.
+/// Criteria for selecting audit log entries.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
     pub actor: Option<String>,
     pub kind: Option<String>,
-    /// An id or a name.
+    /// The ID or name of the affected resource.
     pub subject: Option<String>,
     pub from: Timestamp,
     pub to: Timestamp,
 }
 
-/// Records what `caller` does in this transaction.
+/// Records an action performed by an API caller.
 pub async fn record(tx: &mut Tx, caller: &Caller, act: Act<'_>) -> Result<(), StoreError> {
     write(tx, &caller.into(), act).await
 }
 
-/// Records what any author does.
+/// Records an action on behalf of `author`, who need not be an API caller.
 pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), StoreError> {
     insert(tx, author, act).await.map(drop)
 }
 
-/// Returns the id of the entry.
+/// Inserts an audit log entry and returns its ID.
 async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<AuditEntryId, StoreError> {
-    // Store the present name, because people leave and tokens end.
+    // Copy the actor's current name into the entry, because the user or token may later be removed.
     const SQL: &str =
         "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action,
             kind, subject_id, subject, changes)
@@ -73,6 +73,7 @@ async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<AuditEntry
             (SELECT 'token ' || name FROM api_tokens WHERE organisation_id = $1 AND id = $4),
             (SELECT 'channel ' || name FROM channels WHERE organisation_id = $1 AND id = $4), ''),
             $5, $6, $7, $8, $9, $10)";
+
     let now = tx.now().await?;
     let Act { action, kind, id, name, changes } = act;
     let changes = serde_json::Value::Object(changes.into()).to_string();
@@ -93,7 +94,7 @@ async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<AuditEntry
     tx.execute(SQL, values).await.map(|_| entry)
 }
 
-/// Like [`record`], if `action` alone says what changed.
+/// Like [`record`], but for actions that need no field-level diff.
 pub async fn note(
     tx: &mut Tx,
     caller: &Caller,
@@ -104,7 +105,7 @@ pub async fn note(
     record(tx, caller, Act { action, kind, id, name, changes }).await
 }
 
-/// At most `limit` entries before `before`, the newest first.
+/// Returns up to `limit` entries with an ID lower than `before`, most recent first.
 pub async fn page(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,4 +1,4 @@
-//! Entries about people: sign-ins, and changes of their accounts.
+//! Audit log entries for sign-ins and changes to user accounts.
 
 use super::{Act, Author, Diff, Field, write};
 use crate::limits::REFUSALS_AN_HOUR;
@@ -13,7 +13,7 @@ const SIGN_IN: &str = "sign-in";
 const REFUSED: &str = "was refused";
 const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
-/// Records what `author` does with the account of `user`.
+/// Records an action that `author` performed on a user's account.
 pub async fn about_person(
     tx: &mut Tx,
     author: &Author,
@@ -25,7 +25,7 @@ pub async fn about_person(
     write(tx, author, act).await
 }
 
-/// Records that `user` gets `role`.
+/// Records that the user's role changed to `role`.
 pub async fn role_change(
     tx: &mut Tx,
     author: &Author,
@@ -48,7 +48,9 @@ pub async fn sign_in(
     write(tx, &Author::person(user, network), act).await
 }
 
-/// Records a refused sign-in. Anybody can cause one, so an hour has few for each name.
+/// Records a rejected sign-in.
+///
+/// Entries are limited per name per hour, because anyone can trigger them.
 pub async fn refused_sign_in(
     tx: &mut Tx,
     author: &Author,
@@ -56,12 +58,14 @@ pub async fn refused_sign_in(
 ) -> Result<(), StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS n FROM audit_log
         WHERE organisation_id = $1 AND subject = $2 AND at > $3 AND action = 'was refused'";
+
     let name = author.name.as_deref().unwrap_or_default();
     let since = tx.now().await? - HOUR_MS;
     let row = tx.fetch_optional(SQL, params![author.organisation, name, since]).await?;
     if row.map_or(Ok(0), |row| row.get::<i64>("n"))? >= REFUSALS_AN_HOUR {
         return Ok(());
     }
+
     let id = if author.id.is_nil() { String::new() } else { author.id.to_string() };
     write(tx, author, Act { action: REFUSED, kind: SIGN_IN, id, name, changes }).await
 }

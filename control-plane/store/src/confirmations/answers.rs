@@ -1,4 +1,4 @@
-//! Answers to confirmation checks: which rows are accepted, and when a round is complete.
+//! Matches confirmation results to their orders, and closes rounds that are complete or expired.
 
 use super::Outcome;
 use crate::params;
@@ -8,15 +8,15 @@ use hyperverge_control_core::results::ConfirmationOrder;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// What one region answered so far.
+/// The confirmation results received from one region.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Answer {
-    /// Failed checks that are not recorded yet. They may arrive in any order.
+    /// Number of failed checks not yet recorded. Failures may arrive in any order.
     pub failures: u32,
     pub succeeded: bool,
 }
 
-/// Those of these rounds that asked this agent for this region.
+/// Returns the orders issued to an agent and region in the given rounds, keyed by round ID.
 pub async fn ordered(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -44,8 +44,10 @@ pub async fn ordered(
         .collect()
 }
 
-/// Records answers by round and region, and closes rounds that have all answers. Returns how many
-/// it closed.
+/// Records results, keyed by round ID and then by region ID, and closes any rounds that are now
+/// complete.
+///
+/// Returns the number of rounds closed.
 pub async fn answer(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -57,6 +59,7 @@ pub async fn answer(
             successes = CASE WHEN $5 THEN 1 ELSE successes END,
             answered_at = CASE WHEN answered_at IS NULL AND ($5 OR failures + $4 >= $6) THEN $7 ELSE answered_at END
         WHERE organisation_id = $1 AND burst_id = $2 AND region_id = $3";
+
     let ids: Vec<ConfirmationId> = answers.keys().copied().collect();
     let plain = crate::among!(tx, "SELECT id, failures FROM bursts
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
@@ -71,6 +74,7 @@ pub async fn answer(
             tx.execute(ANSWER, values).await?;
         }
     }
+
     let settle = crate::among!(tx, "UPDATE bursts SET settled_at = $2, outcome = $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND NOT EXISTS (
             SELECT 1 FROM burst_orders o WHERE o.organisation_id = bursts.organisation_id
@@ -80,23 +84,24 @@ pub async fn answer(
     tx.execute(settle, values).await
 }
 
-/// Whether [`expire`] has anything to do.
+/// Returns `true` if any open round has passed its deadline.
 pub async fn any_expired(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 LIMIT 1";
     Ok(tx.fetch_optional(SQL, params![now]).await?.is_some())
 }
 
-/// Closes expired rounds of every organisation. Returns how many.
+/// Closes expired rounds across all organisations, and returns the number closed.
 pub async fn expire(tx: &mut Tx, now: Timestamp, limit: i64) -> Result<u64, StoreError> {
     const PLAIN: &str = "SELECT organisation_id, id FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 ORDER BY organisation_id, id LIMIT $2";
-    // Skip a round that another transaction is answering. That one closes it.
+    // Skip locked rounds, because the transaction that is recording their results will close them.
     const LOCKING: &str = "SELECT organisation_id, id FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 ORDER BY organisation_id, id LIMIT $2
         FOR UPDATE SKIP LOCKED";
     const SETTLE: &str = "UPDATE bursts SET settled_at = $3, outcome = $4
         WHERE organisation_id = $1 AND id = $2 AND settled_at IS NULL";
+
     let sql = tx.for_update(PLAIN, LOCKING);
     let mut settled = 0;
     for row in tx.fetch_all(sql, params![now, limit]).await? {

@@ -1,4 +1,4 @@
-//! Past confirmation checks, which explain an incident or why there is none.
+//! Loads past confirmation rounds, which help explain why an incident was or was not opened.
 
 use crate::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -11,20 +11,21 @@ use serde::Serialize;
 pub struct ConfirmationRound {
     pub id: ConfirmationId,
     pub revision: i64,
-    /// The region whose failure started the round, and the agent that saw it.
+    /// Name of the region whose failure triggered the round.
     pub region: String,
+    /// The agent that observed the triggering failure.
     pub agent_id: String,
     pub failures: u32,
     pub asked_at: Timestamp,
     pub expires_at: Timestamp,
     pub settled_at: Option<Timestamp>,
-    /// `answered`, `expired` or `ended`.
+    /// Why the round was closed: `answered`, `expired` or `ended`.
     pub outcome: Option<String>,
-    /// By the regions' names.
+    /// The order sent to each region, sorted by region name.
     pub orders: Vec<Order>,
 }
 
-/// What one region was asked, and what it answered.
+/// A confirmation request to one region, and its results.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Order {
     pub region: String,
@@ -35,7 +36,7 @@ pub struct Order {
     pub answered_at: Option<Timestamp>,
 }
 
-/// A monitor began to fail, but no confirmation checks were asked for.
+/// A failure for which no confirmation round was started.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptBack {
     pub at: Timestamp,
@@ -43,16 +44,17 @@ pub struct KeptBack {
     pub reason: String,
 }
 
-/// The confirmation checks of a monitor, and the failures without any. Both have the oldest first.
+/// A monitor's started and skipped confirmation rounds, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Confirmation {
     pub rounds: Vec<ConfirmationRound>,
     pub kept: Vec<KeptBack>,
-    /// Whether the time has older ones.
+    /// Whether older entries in the time range were omitted.
     pub more: bool,
 }
 
-/// The newest `limit` of both for a monitor in `from..=to`.
+/// Returns a monitor's latest started and skipped rounds in an inclusive time range, up to `limit`
+/// of each.
 pub async fn confirmation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -62,6 +64,7 @@ pub async fn confirmation(
 ) -> Result<Confirmation, StoreError> {
     let mut rounds = of_monitor(tx, organisation_id, monitor_id, span, limit + 1).await?;
     let mut kept = kept_back(tx, organisation_id, monitor_id, span, limit + 1).await?;
+
     let most = usize::try_from(limit).unwrap_or(usize::MAX);
     let more = rounds.len().max(kept.len()) > most;
     rounds.truncate(most);
@@ -95,7 +98,7 @@ async fn kept_back(
         .collect()
 }
 
-/// The newest first.
+/// Returns a monitor's confirmation rounds, most recent first.
 async fn of_monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -107,9 +110,11 @@ async fn of_monitor(
         JOIN regions r ON r.organisation_id = b.organisation_id AND r.id = b.region_id
         WHERE b.organisation_id = $1 AND b.monitor_id = $2 AND b.asked_at >= $3 AND b.asked_at <= $4
         ORDER BY b.asked_at DESC, b.id DESC LIMIT $5";
+
     let values = params![organisation_id, monitor_id, from, to, limit];
     let rows = tx.fetch_all(ROUNDS, values).await?;
     let mut rounds = rows.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+
     let ids: Vec<ConfirmationId> = rounds.iter().map(|round| round.id).collect();
     let sql = crate::among!(tx, "SELECT o.*, r.name AS region FROM burst_orders o
         JOIN regions r ON r.organisation_id = o.organisation_id AND r.id = o.region_id

@@ -1,16 +1,17 @@
-//! Confirmations: all regions of a monitor check at once. The database calls one a `burst`.
+//! Storage for confirmation rounds, in which all of a monitor's regions run a check immediately.
+//! The database schema calls a round a `burst`.
 //!
-//! | file | does |
+//! | Module | Purpose |
 //! |---|---|
-//! | `mod` | reads what the decision needs, and stores a new round |
-//! | `orders` | stores signatures, and which orders were sent |
-//! | `answers` | records answers and closes rounds |
-//! | `history` | reads past rounds |
-//! | `person` | handles checks that a person asks for |
+//! | `mod` | Loads the inputs for deciding on a round, and stores new rounds |
+//! | `orders` | Stores order signatures and tracks which orders were sent |
+//! | `responses` | Records results and closes rounds |
+//! | `history` | Loads past rounds |
+//! | `manual` | Handles checks requested by users |
 //!
-//! A monitor has at most one open round. Lock the monitor before adding one. Answers lock the row
-//! of the round: otherwise two regions that answer at the same time would each miss the other's
-//! answer, and nobody would close the round. Rounds are locked in the order of their ids.
+//! A monitor has at most one open round, so lock the monitor before starting a round. Recording a
+//! result locks the round's row. Without that lock, two regions responding concurrently would each
+//! miss the other's result, and neither would close the round. Rounds are locked in ID order.
 
 mod answers;
 mod history;
@@ -33,19 +34,19 @@ pub use hyperverge_control_core::evaluation::{
 pub use orders::{OpenOrder, OrderKind, UnsignedOrder, open_orders, put_envelope, sent, unsigned};
 pub use person::{answered, ask_for_person, asked_by_people};
 
-/// How a round ended.
+/// The reason a confirmation round was closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// Every region that was asked has answered.
+    /// Every region in the round responded.
     Answered,
-    /// Time ran out before all had answered.
+    /// The round timed out before all regions responded.
     Expired,
-    /// The monitor was changed or ended.
+    /// The monitor was changed or stopped.
     Ended,
 }
 
 impl Outcome {
-    /// The word in the database.
+    /// Returns the string stored in the database.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Answered => "answered",
@@ -55,8 +56,10 @@ impl Outcome {
     }
 }
 
-/// How many rounds were asked for after `since`, by the agent that saw the failure and by the host.
-/// The limits count these.
+/// Counts the rounds requested after `since`, for rate limiting.
+///
+/// Returns `(agent ID, target host, count)` tuples, where the agent is the one that observed the
+/// failure.
 pub async fn recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -71,8 +74,8 @@ pub async fn recent(
         .collect()
 }
 
-/// The newest round of each of these monitors at `now`, with its revision. Only rounds that a
-/// failure asked for count.
+/// Returns each monitor's latest failure-triggered round as of `now`, with the monitor revision
+/// that it checked.
 pub async fn newest(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -96,7 +99,7 @@ pub async fn newest(
         .collect()
 }
 
-/// The agents that check these monitors and are not offline.
+/// Returns the online agents assigned to the given monitors.
 pub async fn confirmation_targets(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -120,9 +123,10 @@ pub async fn confirmation_targets(
         .collect()
 }
 
-/// Stores a round and an order for each of `regions` (region and agent). The caller has locked the
-/// monitor and found no open round of it. An expired one, or one for another revision, is closed
-/// here.
+/// Stores a confirmation round, with one order for each `(region ID, agent ID)` in `regions`.
+///
+/// The caller must have locked the monitor and checked that it has no active round. Any round that
+/// has expired or belongs to another revision is closed first.
 pub async fn ask(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -135,6 +139,7 @@ pub async fn ask(
     const ORDER: &str = "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
             expires_at, failures, successes)
         VALUES ($1, $2, $3, $4, $5, 0, 0)";
+
     end(tx, organisation_id, vec![new.monitor_id], new.asked_at).await?;
     let values = params![
         organisation_id,
@@ -149,6 +154,7 @@ pub async fn ask(
         new.expires_at
     ];
     tx.execute(ROUND, values).await?;
+
     for (region_id, agent_id) in regions {
         let values = params![organisation_id, new.id, *region_id, agent_id, new.expires_at];
         tx.execute(ORDER, values).await?;
@@ -156,7 +162,8 @@ pub async fn ask(
     Ok(())
 }
 
-/// Records why no checks were asked for, unless the policy or the verdict explains it.
+/// Records why confirmation rounds were skipped. Reasons that are evident from the monitor's policy
+/// or verdict are not stored.
 pub async fn record_skipped(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -168,6 +175,7 @@ pub async fn record_skipped(
     if news.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$3", [monitor_id uuid, region_id uuid, reason text],
         "INSERT INTO bursts_kept_back (organisation_id, monitor_id, kept_at, region_id, reason)
         SELECT $1, l.monitor_id, $2, l.region_id, l.reason FROM listed l
@@ -182,8 +190,8 @@ pub async fn record_skipped(
     tx.execute(sql, params![organisation_id, now, rows_text(rows)]).await.map(drop)
 }
 
-/// Closes the open round of each of these monitors, because the monitor changed or ended, or
-/// time ran out.
+/// Closes any open round of the given monitors, marking it as expired if it timed out and as
+/// cancelled otherwise.
 pub async fn end(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,5 +1,7 @@
-//! Orders: stored without a signature, signed by a scheduler, and sent by the gateway that has the
-//! agent's session.
+//! Storage for confirmation orders, which instruct an agent to run a check immediately.
+//!
+//! An order is stored unsigned, signed by a scheduler, and then sent by the gateway that the agent
+//! is connected to.
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
@@ -7,7 +9,7 @@ use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, Re
 use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
-/// An order that waits for its signature.
+/// A confirmation order that has not been signed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnsignedOrder {
     pub organisation_id: OrganisationId,
@@ -21,27 +23,27 @@ pub struct UnsignedOrder {
     pub expires_at: Timestamp,
 }
 
-/// What is ordered.
+/// The kind of work that an order requests from an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OrderKind {
     Confirmation,
-    /// A trial check of a monitor that is not saved (`store::trials`).
+    /// A test run of an unsaved monitor. See `store::trials`.
     Trial,
-    /// A route trace (`store::traces`).
+    /// A traceroute. See `store::traces`.
     Trace,
 }
 
-/// A signed order that its agent has not answered completely.
+/// A signed order that the agent has not yet completed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpenOrder {
     pub kind: OrderKind,
     pub agent_id: String,
     pub id: Uuid,
-    /// Encoded wire `Envelope`.
+    /// The wire-encoded `Envelope`.
     pub envelope: Vec<u8>,
 }
 
-/// Valid orders of every organisation that wait for a signature.
+/// Returns the unexpired orders that need signing, across all organisations.
 pub async fn unsigned(
     tx: &mut Tx,
     now: Timestamp,
@@ -65,7 +67,10 @@ pub async fn unsigned(
         .collect()
 }
 
-/// Stores a signed order, unless another scheduler was first. Its signature is the same.
+/// Stores an order's signed envelope.
+///
+/// Returns `false` if another scheduler signed the order first. This is harmless, because the
+/// signatures are identical.
 pub async fn put_envelope(
     tx: &mut Tx,
     order: &UnsignedOrder,
@@ -77,7 +82,8 @@ pub async fn put_envelope(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// The open orders of these agents. A gateway asks this every second for its sessions.
+/// Returns the open orders for the given agents. Gateways poll this every second for their
+/// connected agents.
 pub async fn open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,
@@ -103,8 +109,8 @@ pub async fn open_orders(
         .collect()
 }
 
-/// Notes that these orders were sent to the agent. An order may be sent several times, but is
-/// carried out once.
+/// Records that orders were sent to an agent. An order may be sent more than once, but is only
+/// executed once.
 pub async fn sent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -114,7 +120,8 @@ pub async fn sent(
 ) -> Result<(), StoreError> {
     let plain = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
-    // Waiting for an order that is being answered could deadlock. The answer sets the time then.
+    // Skip orders whose results are being recorded, because waiting for them could deadlock.
+    // Recording a result also sets `sent_at`.
     let locking = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE (organisation_id, burst_id, region_id) IN (
             SELECT organisation_id, burst_id, region_id FROM burst_orders

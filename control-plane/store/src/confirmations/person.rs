@@ -1,5 +1,7 @@
-//! Checks that a person asks for. They are stored as rounds without a failing region or agent, so
-//! that older agents understand them. They delay no confirmation checks.
+//! On-demand checks requested by users.
+//!
+//! For compatibility with older agents, these are stored as confirmation rounds with no failing
+//! region or agent. They never delay failure-triggered rounds.
 
 use super::{ConfirmationTarget, NewConfirmation, ask, confirmation_targets};
 use crate::params;
@@ -8,7 +10,7 @@ use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// How many checks people of the organisation asked for after `since`.
+/// Returns the number of checks that the organisation's users requested after `since`.
 pub async fn asked_by_people(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -20,7 +22,10 @@ pub async fn asked_by_people(
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// Asks every region of a monitor, or joins its open round. The caller has locked the monitor.
+/// Requests a check from all of a monitor's regions and returns the round ID, reusing the open
+/// round if there is one.
+///
+/// The caller must have locked the monitor.
 pub async fn ask_for_person(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -33,6 +38,7 @@ pub async fn ask_for_person(
     if let Some(row) = tx.fetch_optional(ACTIVE, values).await? {
         return row.get("id");
     }
+
     let able = |to: &ConfirmationTarget| {
         to.revision == new.revision && to.capabilities.iter().any(|word| word == capability)
     };
@@ -45,7 +51,7 @@ pub async fn ask_for_person(
     Ok(new.id)
 }
 
-/// The regions that a round asks, by name, and whether each has answered.
+/// Returns whether each region in a round has responded, keyed by region name.
 pub async fn answered(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,11 +1,11 @@
 //! Claims deliveries for sending.
 //!
-//! A claim is committed before anything is sent. It starts the lease, raises the fence, counts the
-//! attempt and marks its outcome as unknown. If the process crashes, another one takes the delivery
-//! after the lease, with the same id.
+//! A claim is committed before anything is sent. It starts a lease, increments the fencing token
+//! and attempt count, and marks the outcome as unknown. If the process crashes, another process
+//! retries the delivery with the same ID once the lease expires.
 //!
-//! The deliveries about one incident to one recipient form a lane. Only its first delivery is
-//! locked, so two replicas cannot send two of them at once, and do not wait for each other.
+//! The deliveries for one incident and recipient form a queue. Only the head of each queue is
+//! locked, so replicas never send from the same queue concurrently and never block each other.
 
 use super::{Delivery, attempts, collect, read};
 use crate::{Row, StoreError, Tx, Value};
@@ -15,7 +15,7 @@ use hyperverge_control_core::notification::limits::LANE_ROWS;
 use hyperverge_control_core::notification::{LanePlan, LaneRow, plan_lane};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// What to claim, for whom and for how long. Times are in ms.
+/// Parameters for claiming a channel's due deliveries.
 #[derive(Debug, Clone)]
 pub struct Claim {
     pub organisation_id: OrganisationId,
@@ -24,21 +24,21 @@ pub struct Claim {
     pub now: Timestamp,
     pub lease_ms: TimeDelta,
     pub limit: i64,
-    /// Whether people read the channel. Then it may have summaries to send.
+    /// Whether the channel is read by humans. Only such channels receive summaries.
     pub is_read: bool,
 }
 
-/// A delivery to send now. Its row already counts this attempt.
+/// A delivery that has been leased for sending. Its attempt count includes the current attempt.
 #[derive(Debug, Clone)]
 pub struct Claimed {
     pub delivery: Delivery,
-    /// Whether an earlier attempt may have arrived.
+    /// Whether an earlier attempt may have reached the receiver.
     pub was_unknown: bool,
-    /// Whether the recipient has no other delivery about the incident.
+    /// Whether this is the recipient's only delivery for the incident.
     pub is_only: bool,
 }
 
-/// Channels with a delivery that is due, the longest waiting first.
+/// Returns the channels that have a due delivery, most overdue first.
 pub async fn due_channels(
     tx: &mut Tx,
     now: Timestamp,
@@ -55,7 +55,8 @@ pub async fn due_channels(
     keys(tx, SQL, params![now, limit]).await
 }
 
-/// Deleted channels that still have a delivery, because it was created at the same time.
+/// Returns deleted channels that still have pending deliveries. This happens when a delivery is
+/// enqueued while its channel is being deleted.
 pub async fn deleted_channels(
     tx: &mut Tx,
     limit: i64,
@@ -75,7 +76,7 @@ async fn keys(
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("channel_id")?))).collect()
 }
 
-/// Claims the deliveries of one channel that are next.
+/// Claims the next deliveries to send on a channel.
 pub async fn claim(tx: &mut Tx, claim: &Claim) -> Result<Vec<Claimed>, StoreError> {
     let mut claimed = Vec::new();
     if claim.is_read {
@@ -83,10 +84,12 @@ pub async fn claim(tx: &mut Tx, claim: &Claim) -> Result<Vec<Claimed>, StoreErro
             claimed.push(take(tx, claim, summary).await?);
         }
     }
+
     let summaries = claimed.len();
     let (alone, others): (Vec<_>, Vec<_>) =
         heads(tx, claim).await?.into_iter().partition(|(_, is_only)| *is_only);
     claimed.extend(take_alone(tx, claim, alone).await?);
+
     for (head, _) in others {
         let plan = if head.replayed_at.is_some() {
             LanePlan { send: Some(head.id), ..LanePlan::default() }
@@ -96,6 +99,7 @@ pub async fn claim(tx: &mut Tx, claim: &Claim) -> Result<Vec<Claimed>, StoreErro
         for id in &plan.supersede {
             supersede(tx, claim, *id).await?;
         }
+
         let Some(id) = plan.send else { continue };
         let taken = if id == head.id {
             Some(head)
@@ -106,6 +110,7 @@ pub async fn claim(tx: &mut Tx, claim: &Claim) -> Result<Vec<Claimed>, StoreErro
         delivery.notice.opening_included |= plan.opening_included;
         claimed.push(take(tx, claim, delivery).await?);
     }
+
     claimed[summaries..].sort_by_key(|Claimed { delivery, .. }| {
         (delivery.next_at, delivery.notice.event_number, delivery.id)
     });
@@ -142,7 +147,7 @@ macro_rules! due {
     };
 }
 
-// `+ 0` keeps SQLite from reading everything that is due in the channel.
+// The `+ 0` stops SQLite from choosing a plan that scans every due delivery in the channel.
 macro_rules! ended {
     ($lock:literal) => {
         heads_sql!(
@@ -158,8 +163,10 @@ macro_rules! ended {
     };
 }
 
-/// The first delivery of each lane that is due, or whose incident has a due resolution. With each,
-/// whether it is the only one of its lane.
+/// Locks the head of each delivery queue, if it is due or the incident's recovery notification is
+/// due.
+///
+/// Each delivery is paired with `true` if it is the only delivery in its queue.
 async fn heads(tx: &mut Tx, claim: &Claim) -> Result<Vec<(Delivery, bool)>, StoreError> {
     let mut found = Vec::new();
     for sql in [
@@ -216,10 +223,12 @@ async fn take(tx: &mut Tx, claim: &Claim, mut delivery: Delivery) -> Result<Clai
     const SQL: &str = "UPDATE deliveries SET attempts = $3, fence = $4, outcome_unknown = TRUE,
             lease_holder = $5, lease_until = $6, notice = $7
         WHERE organisation_id = $1 AND id = $2";
+
     let was_unknown = delivery.outcome_unknown;
     delivery.attempts = delivery.attempts.saturating_add(1);
     delivery.fence += 1;
     delivery.outcome_unknown = true;
+
     let values = params![
         delivery.organisation_id,
         delivery.id,
@@ -233,7 +242,7 @@ async fn take(tx: &mut Tx, claim: &Claim, mut delivery: Delivery) -> Result<Clai
     Ok(Claimed { delivery, was_unknown, is_only: false })
 }
 
-/// Like [`take`], for many deliveries whose notices do not change.
+/// Batch version of [`lease_delivery`], for deliveries whose notices are unchanged.
 async fn take_alone(
     tx: &mut Tx,
     claim: &Claim,
@@ -242,6 +251,7 @@ async fn take_alone(
     if alone.is_empty() {
         return Ok(Vec::new());
     }
+
     let sql = crate::among!(
         tx,
         "UPDATE deliveries SET attempts = attempts + 1, fence = fence + 1, outcome_unknown = TRUE,
@@ -253,6 +263,7 @@ async fn take_alone(
     let ids: Vec<DeliveryId> = alone.iter().map(|(delivery, _)| delivery.id).collect();
     let until = claim.now.saturating_add(claim.lease_ms);
     tx.execute(sql, params![claim.organisation_id, ids, claim.holder, until]).await?;
+
     let taken = alone.into_iter().map(|(mut delivery, is_only)| {
         let was_unknown = delivery.outcome_unknown;
         delivery.attempts = delivery.attempts.saturating_add(1);

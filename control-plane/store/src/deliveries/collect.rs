@@ -1,4 +1,4 @@
-//! Summaries: combines notifications to people that follow each other too fast.
+//! Merges rapid successive notifications to a user into a single summary.
 
 use super::claim::Claim;
 use super::{Delivery, NewDelivery, read};
@@ -8,11 +8,12 @@ use hyperverge_control_core::notification::pace::{self, Lately, WITHIN_MS};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use std::collections::BTreeMap;
 
-/// How many notifications one summary combines. The rest follows in the next one.
+/// Maximum number of notifications per summary. Any remainder goes into the next summary.
 const COLLECTED: i64 = 500;
 
-/// Postpones a new delivery if its recipient got many recently. `together` says how many that are
-/// not critical were created with it.
+/// Postpones a new delivery if its recipient has recently received many notifications.
+///
+/// `non_critical_count` is the number of non-critical deliveries created in the same batch.
 pub async fn pace(tx: &mut Tx, new: &NewDelivery<'_>, together: usize) -> Result<(), StoreError> {
     const LATELY: &str = "SELECT
             COUNT(CASE WHEN state <> 'superseded'
@@ -24,11 +25,13 @@ pub async fn pace(tx: &mut Tx, new: &NewDelivery<'_>, together: usize) -> Result
             AND created_at > $4 AND id <> $5 AND (kind <> 'reminder' OR ($6 AND incident_id <> $7))";
     const POSTPONE: &str =
         "UPDATE deliveries SET next_at = $3 WHERE organisation_id = $1 AND id = $2";
+
     let since = new.now - WITHIN_MS;
     let mut values = params![new.organisation_id, new.channel_id, new.recipient, since, new.id];
-    // Reminders delay only the reminders of other incidents.
+    // A past reminder only counts when throttling a reminder for a different incident.
     values.extend(params![new.notice.kind == NoticeKind::Reminder, new.notice.incident_id]);
     let Some(row) = tx.fetch_optional(LATELY, values).await? else { return Ok(()) };
+
     let lately = Lately {
         messages: usize::try_from(row.get::<i64>("messages")?).unwrap_or(usize::MAX),
         collects_until: row.get("collects_until")?,
@@ -59,8 +62,10 @@ macro_rules! collected {
     };
 }
 
-/// One delivery for each recipient with several postponed ones. It combines all of them, and the
-/// others are settled with it.
+/// Builds a summary for each recipient with more than one postponed delivery.
+///
+/// The recipient's last delivery carries the summary, and the other deliveries are marked as
+/// superseded.
 pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery>, StoreError> {
     let sql = tx.for_update(collected!(""), collected!(" FOR UPDATE OF d SKIP LOCKED"));
     let values = params![claim.organisation_id, claim.channel_id, claim.now, COLLECTED];
@@ -69,6 +74,7 @@ pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery
         let delivery = read(row)?;
         of_recipient.entry(delivery.recipient.clone()).or_default().push(delivery);
     }
+
     let mut summaries = Vec::new();
     for mut deliveries in of_recipient.into_values().filter(|those| those.len() > 1) {
         let notices: Vec<Notice> = deliveries.iter().map(|one| one.notice.clone()).collect();
@@ -82,7 +88,7 @@ pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery
     Ok(summaries)
 }
 
-/// Settles a delivery whose notice is in a summary. Whether the summary arrives is known later.
+/// Marks a delivery as superseded by `summary`. Its outcome is unknown until the summary is sent.
 async fn settle(
     tx: &mut Tx,
     claim: &Claim,

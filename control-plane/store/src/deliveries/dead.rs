@@ -1,5 +1,5 @@
-//! Dead letters: notifications that could not be delivered, until somebody resends or discards
-//! them.
+//! Manages dead letters: undeliverable notifications that are kept until they are replayed or
+//! discarded.
 
 use super::{Delivery, read};
 use crate::params;
@@ -7,7 +7,7 @@ use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 
-/// A page of dead letters, the oldest first, after the id `after`.
+/// Returns a page of dead letters, oldest first, starting after the ID `after`.
 pub async fn dead_letters(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -21,7 +21,7 @@ pub async fn dead_letters(
     rows.iter().map(read).collect()
 }
 
-/// The dead letter with this id.
+/// Looks up a dead letter by ID.
 pub async fn dead_letter(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -33,8 +33,10 @@ pub async fn dead_letter(
     row.as_ref().map(read).transpose()
 }
 
-/// Resends a dead letter with all attempts. Returns whether it was one. Keeps the mark that an
-/// earlier attempt may have arrived.
+/// Requeues a dead letter and resets its attempt count. Returns `false` if `id` is not a dead
+/// letter.
+///
+/// `outcome_unknown` is preserved, because an earlier attempt may still have arrived.
 pub async fn replay(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -47,8 +49,9 @@ pub async fn replay(
     Ok(tx.execute(SQL, params![organisation_id, id, now]).await? == 1)
 }
 
-/// Resends dead letters from between two times, like [`replay`]: those of one channel, or of all if
-/// it is `None`. Returns how many. A disabled channel keeps its dead letters.
+/// Requeues the dead letters that failed within `failed_at`, and returns the number requeued.
+///
+/// If `channel_id` is `None`, all channels are included. Disabled channels are always skipped.
 pub async fn replay_all(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -65,8 +68,10 @@ pub async fn replay_all(
     tx.execute(SQL, values).await
 }
 
-/// Sends again the dead letters without which the receiver of a working channel holds the wrong thing:
-/// those of an alert that is still open, and the end of one that it has. Returns how many.
+/// Requeues the dead letters that a healthy channel needs to show the correct alert state.
+///
+/// These are notifications for alerts that are still open, and recovery notifications for alerts
+/// that the receiver has seen. Returns the number requeued.
 pub async fn revive(tx: &mut Tx) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = created_at,
             settled_at = NULL, replayed_at = NULL, revivals = revivals - 1
@@ -85,7 +90,7 @@ pub async fn revive(tx: &mut Tx) -> Result<u64, StoreError> {
     tx.execute(SQL, params![]).await
 }
 
-/// Discards a dead letter. Returns whether it was one.
+/// Discards a dead letter. Returns `false` if `id` is not a dead letter.
 pub async fn discard(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -97,8 +102,8 @@ pub async fn discard(
     Ok(tx.execute(SQL, params![organisation_id, id, now]).await? == 1)
 }
 
-/// Turns the pending deliveries of a deleted or disabled channel into dead letters, except those
-/// being sent now.
+/// Turns a deleted or disabled channel's pending deliveries into dead letters. Deliveries in flight
+/// are unaffected.
 pub async fn bury_channel(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,5 +1,6 @@
-//! Stores the result of an attempt. The fence shows whether another process has taken the delivery
-//! over.
+//! Records the outcome of delivery attempts.
+//!
+//! Updates check the fencing token to detect whether another process has taken over the delivery.
 
 use super::Claimed;
 use crate::params;
@@ -10,7 +11,7 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Stores accepted deliveries. Returns the ids of those whose lease still held.
+/// Marks deliveries as delivered, and returns the IDs of those whose lease had not been lost.
 pub async fn finish_delivered(
     tx: &mut Tx,
     claimed: &[&Claimed],
@@ -19,6 +20,7 @@ pub async fn finish_delivered(
     if claimed.is_empty() {
         return Ok(BTreeSet::new());
     }
+
     let sql = crate::listed!(tx, "$1", [place uuid, delivery uuid, held bigint],
         "UPDATE deliveries SET state = 'delivered', settled_at = $2, outcome_unknown = FALSE,
             last_error = NULL, lease_holder = NULL, lease_until = NULL
@@ -31,12 +33,13 @@ pub async fn finish_delivered(
             "held": delivery.fence,
         })
     });
+
     let settled = tx.fetch_all(sql, params![rows_text(rows), now]).await?;
     settled.iter().map(|row| row.get("id")).collect()
 }
 
-/// Stores the result of an attempt. Returns false and changes nothing if the lease was lost and
-/// another process has the delivery.
+/// Records the outcome of a delivery attempt. Returns `false`, without writing, if the lease was
+/// lost to another process.
 pub async fn finish(
     tx: &mut Tx,
     claimed: &Claimed,
@@ -46,12 +49,14 @@ pub async fn finish(
     const SQL: &str = "UPDATE deliveries SET state = $4, next_at = $5, settled_at = $6,
             outcome_unknown = $7, last_error = $8, lease_holder = NULL, lease_until = NULL
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
+
     let delivery = &claimed.delivery;
     let (state, next_at, settled_at) = match after.next {
         Next::Delivered => ("delivered", delivery.next_at, Some(now)),
         Next::RetryAt(at) => ("pending", at, None),
         Next::Dead => ("dead", delivery.next_at, Some(now)),
     };
+
     let values = params![
         delivery.organisation_id,
         delivery.id,
@@ -65,7 +70,7 @@ pub async fn finish(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Extends the lease of a delivery. Returns false if another process has it.
+/// Extends a delivery's lease. Returns `false` if the lease was lost to another process.
 pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $4
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
@@ -74,7 +79,8 @@ pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: Timestamp) -> Result<b
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Lets the leases that end within `span` last until its end: those of `holder`, or all.
+/// Extends every lease that expires within `range` to the end of the range. If `holder` is given,
+/// only its leases are extended.
 pub async fn extend_leases(
     tx: &mut Tx,
     span: std::ops::Range<Timestamp>,
@@ -87,7 +93,7 @@ pub async fn extend_leases(
         .map(drop)
 }
 
-/// Releases a delivery that was certainly not sent, as if it had not been claimed.
+/// Undoes the claim on a delivery that is known not to have been sent.
 pub async fn release(tx: &mut Tx, claimed: &Claimed) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET attempts = attempts - 1, outcome_unknown = $4,
             lease_holder = NULL, lease_until = NULL

@@ -1,7 +1,7 @@
-//! Deliveries, the outbox: one row for each incident, event, channel and recipient.
+//! The notification outbox, with one delivery per incident, event, channel and recipient.
 //!
-//! This file adds deliveries, `claim.rs` claims them, `finish.rs` settles them, and `dead.rs`
-//! handles dead letters.
+//! This module enqueues deliveries. `claim` leases them for sending, `finish` records the outcome,
+//! and `dead` handles dead letters.
 
 mod claim;
 mod collect;
@@ -22,20 +22,22 @@ use hyperverge_control_core::notification::{DeliveryState, Notice, Standing};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
-/// How many deliveries one statement adds. PostgreSQL accepts 256 MB of JSON.
+/// Maximum number of deliveries inserted per statement, to stay within PostgreSQL's 256 MB JSON
+/// limit.
 const TOGETHER: usize = 500;
 
-/// How often a dead letter is sent again without a person. A receiver may refuse only this one.
+/// Maximum number of times a dead letter is replayed automatically. A limit is needed because an
+/// otherwise healthy receiver may always reject one particular message.
 const REVIVALS: i64 = 3;
 
-/// A delivery to add.
+/// A delivery to add to the outbox.
 #[derive(Debug, Clone)]
 pub struct NewDelivery<'a> {
     pub organisation_id: OrganisationId,
-    /// Also the `webhook-id` and part of the `Message-ID`.
+    /// The delivery ID, which is also used in the `webhook-id` and `Message-ID` headers.
     pub id: DeliveryId,
     pub channel_id: ChannelId,
-    /// One of `ChannelConfig::recipients`.
+    /// One of the recipients returned by `ChannelConfig::recipients`.
     pub recipient: &'a str,
     pub notice: &'a Notice,
     pub now: Timestamp,
@@ -50,22 +52,23 @@ pub struct Delivery {
     pub recipient: String,
     pub notice: Notice,
     pub state: DeliveryState,
-    /// Attempts that were started.
+    /// Number of delivery attempts started.
     pub attempts: u32,
     pub next_at: Timestamp,
-    /// Raised by each claim.
+    /// Fencing token, incremented each time the delivery is claimed.
     pub fence: i64,
     pub outcome_unknown: bool,
     pub last_error: Option<String>,
     pub created_at: Timestamp,
     pub settled_at: Option<Timestamp>,
     pub replayed_at: Option<Timestamp>,
-    /// Version 0.3.0 or an older one made it.
+    /// Whether the delivery was created by version 0.3.0 or earlier.
     pub is_old: bool,
 }
 
 impl Delivery {
-    /// Whether its receiver had accepted it by `at`, alone or in a summary.
+    /// Returns `true` if the receiver had accepted the delivery by time `at`, either directly or as
+    /// part of a summary.
     pub fn was_accepted_by(&self, at: Timestamp) -> bool {
         let is_in_summary = self.state == DeliveryState::Superseded && self.outcome_unknown;
         (self.state == DeliveryState::Delivered || is_in_summary)
@@ -73,13 +76,14 @@ impl Delivery {
     }
 }
 
-/// Adds a delivery to the outbox, due at once. Returns false and changes nothing if the event
-/// already has one for this channel and recipient.
+/// Adds a delivery to the outbox, due immediately.
+///
+/// Returns `false` if the event already has a delivery for this channel and recipient.
 pub async fn insert(tx: &mut Tx, new: &NewDelivery<'_>) -> Result<bool, StoreError> {
     Ok(insert_all(tx, std::slice::from_ref(new)).await? == 1)
 }
 
-/// Like [`insert`], for any number. Returns how many were new.
+/// Batch version of [`insert`]. Returns the number of deliveries inserted.
 pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$1", [place uuid, delivery uuid, incident uuid, event bigint,
             channel uuid, who text, what text, told text, made bigint],
@@ -88,6 +92,7 @@ pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, Sto
         SELECT place, delivery, incident, event, channel, who, what, told, 'pending', 0, made, 0,
             FALSE, made, $2 FROM listed WHERE TRUE
         ON CONFLICT DO NOTHING");
+
     let row = |new: &NewDelivery<'_>| {
         Ok(json!({
             "place": listed_id(new.organisation_id),
@@ -101,6 +106,7 @@ pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, Sto
             "made": new.now,
         }))
     };
+
     let mut added = 0;
     for some in new.chunks(TOGETHER) {
         let rows: Vec<serde_json::Value> =
@@ -110,7 +116,7 @@ pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, Sto
     Ok(added)
 }
 
-/// The delivery with this id.
+/// Looks up a delivery by ID.
 pub async fn get(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -121,16 +127,16 @@ pub async fn get(
     row.as_ref().map(read).transpose()
 }
 
-/// Which deliveries a list contains.
+/// Criteria for listing deliveries.
 #[derive(Debug, Clone, Default)]
 pub struct DeliveryFilter {
     pub channel: Option<ChannelId>,
     pub state: Option<DeliveryState>,
-    /// Created at this time or later.
+    /// Only include deliveries created at or after this time.
     pub since: Option<Timestamp>,
 }
 
-/// A page of deliveries, the newest first, before the id `before`.
+/// Returns a page of deliveries with an ID lower than `before`, most recent first.
 pub async fn page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -154,10 +160,10 @@ pub async fn page(
     tx.fetch_all(SQL, values).await?.iter().map(read).collect()
 }
 
-/// How many deliveries [`of_incident`] returns at most.
+/// Maximum number of deliveries returned by [`list_for_incident`].
 pub const OF_INCIDENT: i64 = 500;
 
-/// The deliveries in an incident's timeline, in the order of their events.
+/// Returns an incident's deliveries in event order.
 pub async fn of_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -170,7 +176,7 @@ pub async fn of_incident(
     rows.iter().map(read).collect()
 }
 
-/// The numbers of pending deliveries and of dead letters, over all organisations.
+/// Returns the number of pending deliveries and dead letters across all organisations.
 pub async fn counts(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
     const SQL: &str = "SELECT
         (SELECT COUNT(*) FROM deliveries WHERE state = 'pending') AS pending,
@@ -181,15 +187,18 @@ pub async fn counts(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
     }
 }
 
-/// The present state of the delivery's alert: that of a member that still fails, or else of the last
-/// that ended. `None` if the incident was deleted.
+/// Returns the current status of the delivery's alert, or `None` if the incident was deleted.
+///
+/// The status comes from any incident in the alert that is still open, or else from the most
+/// recently resolved incident.
 pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standing>, StoreError> {
     const MEMBER: &str = "SELECT i.state, i.verdict, i.resolved_at
         FROM alert_members m CROSS JOIN incidents i
         WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended AND m.channel_id = $3
             AND i.organisation_id = $1 AND i.id = m.incident_id
         ORDER BY i.resolved_at DESC NULLS FIRST, i.id LIMIT 1";
-    // An alert that has ended has no members. Its lead may go on in the alerts of other channels.
+    // A resolved alert has no members, and its lead incident may still be open in other channels.
+    // Read the status from the recovery notification instead.
     const END: &str = "SELECT 'resolved' AS state, i.verdict,
             CASE WHEN i.group_id IS NULL THEN COALESCE(i.resolved_at, d.created_at) ELSE d.created_at END AS resolved_at
         FROM deliveries d CROSS JOIN incidents i
@@ -198,6 +207,7 @@ pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standin
         ORDER BY d.event_number DESC LIMIT 1";
     const LEAD: &str = "SELECT state, verdict, resolved_at FROM incidents
         WHERE organisation_id = $1 AND id = $2";
+
     let (organisation_id, lead) = (delivery.organisation_id, delivery.notice.incident_id);
     let alert = || params![organisation_id, lead, delivery.channel_id];
     let mut row = None;
@@ -207,6 +217,7 @@ pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standin
             row = tx.fetch_optional(sql, values).await?;
         }
     }
+
     let read = |row: &Row| -> Result<Standing, StoreError> {
         Ok(Standing {
             state: row.get("state")?,
@@ -217,18 +228,18 @@ pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standin
     row.as_ref().map(read).transpose()
 }
 
-/// What notified a recipient of an incident's beginning.
+/// The notification that informed a recipient that an incident had opened.
 #[derive(Debug, Clone)]
 pub struct Opening {
-    /// Of the first delivery, which later mails answer.
+    /// ID of the first delivery. Later emails are threaded as replies to it.
     pub id: DeliveryId,
-    /// See [`Delivery::is_old`].
+    /// See [`Delivery::is_legacy`].
     pub is_old: bool,
-    /// The newest.
+    /// The most recent opening notice.
     pub notice: Notice,
 }
 
-/// The opening of this delivery's alert.
+/// Returns the notification that opened this delivery's alert, if any.
 pub async fn opening_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Opening>, StoreError> {
     const SQL: &str = "SELECT id, notice, revivals FROM deliveries
         WHERE organisation_id = $1 AND incident_id = $2 AND channel_id = $3 AND recipient = $4
@@ -237,6 +248,7 @@ pub async fn opening_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Openi
                     AND o.recipient = $4 AND o.event_number < deliveries.event_number)))
             AND (kind = 'opened' OR id <> $6) AND (state = 'delivered' OR outcome_unknown)
         ORDER BY event_number LIMIT $5";
+
     let values = params![
         delivery.organisation_id,
         delivery.notice.incident_id,
@@ -246,13 +258,14 @@ pub async fn opening_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Openi
         delivery.id
     ];
     let rows = tx.fetch_all(SQL, values).await?;
+
     let (Some(first), Some(newest)) = (rows.first(), rows.last()) else { return Ok(None) };
     let is_old = first.get::<Option<i64>>("revivals")?.is_none();
     Ok(Some(Opening { id: first.get("id")?, is_old, notice: newest.json("notice")? }))
 }
 
-/// What the request to the provider must refer to, from an earlier delivery about the incident to
-/// the same recipient.
+/// Returns the provider reference saved by an earlier delivery for the same incident and recipient,
+/// for use in follow-up requests.
 pub async fn reference_of(
     tx: &mut Tx,
     delivery: &Delivery,
@@ -271,7 +284,7 @@ pub async fn reference_of(
     tx.fetch_optional(SQL, values).await?.map(|row| row.json("reference")).transpose()
 }
 
-/// Stores what later requests to the provider must refer to.
+/// Saves the reference that follow-up requests to the provider must include.
 pub async fn keep_reference(
     tx: &mut Tx,
     delivery: &Delivery,
@@ -282,8 +295,11 @@ pub async fn keep_reference(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The newest reference of each incident that is open, or was resolved at `since` or later. One whose
-/// end is still on its way has none: a repetition that arrives after the end would fire again.
+/// Returns the latest provider reference for each incident that is open or was resolved at or after
+/// `since`.
+///
+/// Incidents whose recovery notification is still in flight are omitted, because a repeated alert
+/// arriving after the recovery would fire again.
 pub async fn references(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -304,7 +320,7 @@ pub async fn references(
     rows.iter().map(|row| row.json("reference")).collect()
 }
 
-/// The last error of the channel's receiver.
+/// Returns the channel's most recent delivery error.
 pub async fn last_error(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -317,7 +333,7 @@ pub async fn last_error(
     row.map(|row| row.get("last_error")).transpose()
 }
 
-/// When the channel's receiver last accepted a notification.
+/// Returns when the channel's receiver last accepted a notification.
 pub async fn last_accepted_at(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -329,7 +345,7 @@ pub async fn last_accepted_at(
     row.map_or(Ok(None), |row| row.get("at"))
 }
 
-/// Reads a row of `deliveries`.
+/// Parses a row of the `deliveries` table.
 fn read(row: &Row) -> Result<Delivery, StoreError> {
     Ok(from_row!(row => Delivery {
         get: organisation_id, id, channel_id, recipient, next_at, fence, outcome_unknown,

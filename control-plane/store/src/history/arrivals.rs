@@ -1,4 +1,4 @@
-//! The results of the regions, in the order in which they arrived.
+//! Loads a monitor's results in arrival order.
 
 use crate::params;
 use crate::results::{self, Direction, missed_word};
@@ -9,16 +9,16 @@ use hyperverge_control_core::history::{Arrival, Through};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_control_core::time::{Timestamp, TimestampMicros};
-use hyperverge_protocol::failure::{FailureDetails};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, MissedReason};
 use std::ops::RangeInclusive;
 
-/// The earliest time of a dated row, µs. Undated rows count from the boot of their host, so their
-/// times are lower.
+/// Lowest value, in microseconds, that is treated as a Unix timestamp. Undated results use the time
+/// since their host booted, which is always lower.
 pub const DATED_FROM_US: TimestampMicros = TimestampMicros::from_micros(1_000_000_000_000_000);
 
-/// Which results to read: the monitor, due from `from` (ms), and arrived by `until` (ms).
+/// Selects a monitor's results that were due at or after `from` and had arrived by `until`.
 #[derive(Debug, Clone, Copy)]
 pub struct Span {
     pub organisation_id: OrganisationId,
@@ -27,12 +27,12 @@ pub struct Span {
     pub until: Timestamp,
 }
 
-/// How many results `span` has.
+/// Returns the number of results in `span`.
 pub async fn count(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
     results::count(tx, span.organisation_id, span.monitor_id, &micros(span)).await
 }
 
-/// How many results of `span` arrived without a time.
+/// Returns the number of results that arrived during `span` without an absolute timestamp.
 pub async fn undated(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT (SELECT COUNT(*) FROM series s
                 JOIN checks c ON c.series = s.id AND c.due_us < $3 AND c.burst_index < 0
@@ -47,8 +47,9 @@ pub async fn undated(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// The results of `span`, at most `most`, in the order in which they arrived. Messages change no
-/// decision, so they are read only if `messages` is set.
+/// Returns up to `limit` results from `span`, in arrival order.
+///
+/// Check messages don't affect evaluation, so they are omitted unless `include_messages` is set.
 pub async fn arrivals(
     tx: &mut Tx,
     span: Span,
@@ -63,6 +64,7 @@ pub async fn arrivals(
             .filter(|check| !check.is_undated() && check.received_at <= span.until);
         found.extend(arrived.map(|check| (check.row.due_us, arrival(&series, check, messages))));
     }
+
     found.sort_by_key(|(due_us, arrival)| (*due_us, arrival.region_id));
     found.truncate(most);
     let mut found: Vec<Arrival> = found.into_iter().map(|(_, arrival)| arrival).collect();
@@ -70,7 +72,7 @@ pub async fn arrivals(
     Ok(found)
 }
 
-/// The ranges of missed slots that arrived within `span`, in the order in which they arrived.
+/// Returns the missed slot ranges reported during `span`, in arrival order.
 pub async fn missed(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Arrival>, StoreError> {
     const SQL: &str = "SELECT region_id, revision, last_slot, reason, received_at FROM missed_slots
         WHERE organisation_id = $1 AND monitor_id = $2 AND received_at BETWEEN $3 AND $4
@@ -102,15 +104,17 @@ pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Ar
             started_at: row.started_us.floor_millis(),
             outcome: outcome(row.outcome),
             reason: row.reason,
-            message: row.message.filter(|_| messages),
+            message: if messages { row.message } else { None },
             failure: failure.map(Box::new),
         }),
         through,
     }
 }
 
-/// A stored outcome. One that only a newer version knows counts as `Unsupported`, which says
-/// nothing about the target.
+/// Decodes a stored outcome.
+///
+/// Unknown values written by a newer release map to `Unsupported`, which implies nothing about the
+/// target's health.
 pub fn outcome(stored: i64) -> Outcome {
     let wire = i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok());
     match wire {
@@ -124,7 +128,8 @@ pub fn outcome(stored: i64) -> Outcome {
     }
 }
 
-/// `None` if the slots were checked and only their rows are missing.
+/// Parses a `missed_slots` row. Returns `None` if the checks did run and only their results are
+/// missing.
 fn missed_range(row: &Row) -> Result<Option<Arrival>, StoreError> {
     let stored: i64 = row.get("reason")?;
     let reason = i32::try_from(stored).ok().and_then(|number| MissedReason::try_from(number).ok());

@@ -1,4 +1,4 @@
-//! Single checks, which people see beside a decision.
+//! Loads individual checks to display as evidence for a decision.
 
 use super::Span;
 use super::arrivals::{DATED_FROM_US, micros};
@@ -7,7 +7,8 @@ use crate::{StoreError, Tx, series};
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_control_core::time::{Timestamp, TimestampMicros};
 
-/// How many more checks are read, because some may have arrived after the span.
+/// Number of extra checks to fetch, to make up for checks that are filtered out because they
+/// arrived after the requested span.
 const ARRIVED_LATER: usize = 200;
 
 /// A check with its region and agent.
@@ -17,19 +18,19 @@ pub struct Check {
     pub agent_id: String,
     pub revision: i64,
     pub slot: i64,
-    /// Above 0 for confirmation checks.
+    /// Position within a confirmation round, or 0 for a scheduled check.
     pub burst_index: i64,
     pub due_us: TimestampMicros,
     pub started_us: TimestampMicros,
     pub ended_us: TimestampMicros,
-    /// Wire `Outcome`.
+    /// The numeric value of the wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
     pub message: Option<String>,
     pub received_at: Timestamp,
 }
 
-/// The checks of `span` from the region, the newest first, at most `most`.
+/// Returns up to `limit` of a region's checks from `span`, most recent first.
 pub async fn checks(
     tx: &mut Tx,
     span: Span,
@@ -41,12 +42,14 @@ pub async fn checks(
     let mut found = Vec::new();
     let (organisation_id, monitor_id) = (span.organisation_id, span.monitor_id);
     for series in series::of_monitor(tx, organisation_id, monitor_id, Some(region)).await? {
-        // Only a few checks arrived after the span, and they are among the newest.
+        // A few of the latest checks may have arrived after the span ended, so fetch extra rows
+        // before filtering them out.
         let most = most + ARRIVED_LATER;
         let checks =
             results::span(tx, &series, range.clone(), Direction::NewestFirst, most).await?;
         found.extend(checks.into_iter().filter(|check| check.received_at <= span.until));
     }
+
     found.truncate(most);
     Ok(found.into_iter().map(|check| shown(region, check)).collect())
 }

@@ -1,4 +1,4 @@
-//! What really happened: a monitor's incidents, and how people were notified.
+//! Loads a monitor's actual incidents and the notifications sent for them.
 
 use super::{IncidentDelivery, Span, incident_deliveries, tells_the_beginning};
 use crate::incidents::{self, Event};
@@ -12,18 +12,19 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
 
-/// How many decisions are read from one timeline, the newest ones.
+/// Maximum number of decision events to load per incident. The most recent are kept.
 const EVENTS: i64 = 200;
-/// How many pending or past notifications of one incident are read.
+/// Maximum number of pending or completed notification requests to load per incident.
 const INTENTS: i64 = 500;
 
-/// The incidents of the monitor that were open at any time of `span`, in order, at most `most`.
+/// Returns up to `limit` of the monitor's incidents that overlap `span`, oldest first.
 pub async fn outages(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Outage>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
             AND track <> 'certificate'
             AND opened_at <= $4 AND (resolved_at IS NULL OR resolved_at >= $3)
         ORDER BY opened_at LIMIT $5";
+
     let organisation_id = span.organisation_id;
     let subject = span.monitor_id.to_string();
     let values = params![organisation_id, subject, span.from, span.until, most];
@@ -35,26 +36,26 @@ pub async fn outages(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Outage>, 
     Ok(found)
 }
 
-/// A notification that an incident's change asked for, and its result.
+/// A notification requested by a change to an incident, and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredIntent {
     pub event_number: i64,
     pub kind: String,
-    /// Low priority: the monitor is not down by its quorum. Its channels are notified too if it is
-    /// degraded or has too little data.
+    /// Whether the notification is low priority, because fewer than a quorum of regions are down.
+    /// The monitor's channels are still notified if it is degraded or has insufficient data.
     pub quiet: bool,
-    /// It moves while the notification is suppressed.
+    /// When the notification is due. This is postponed while the notification is suppressed.
     pub due_at: Timestamp,
-    /// Why it was last suppressed, as text.
+    /// Description of the most recent suppression.
     pub suppression_reason: Option<String>,
     pub created_at: Timestamp,
-    /// `None` while it waits.
+    /// When the request was completed, or `None` if it is still pending.
     pub settled_at: Option<Timestamp>,
-    /// How it ended, as text.
+    /// Description of the final outcome.
     pub outcome: Option<String>,
 }
 
-/// The incident's notifications, settled or not, in the order of their events.
+/// Returns an incident's pending and completed notification requests, in event order.
 pub async fn intents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -73,7 +74,7 @@ pub async fn intents(
         .collect()
 }
 
-/// The incident of the monitor that was open at `at`, if there was one.
+/// Returns the ID of the monitor's incident that was open at time `at`, if any.
 pub async fn incident_at(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -99,6 +100,7 @@ async fn outage(
     let events = incidents::decisions(tx, organisation_id, id, span.until, EVENTS).await?;
     let resolved_at = incident.resolved_at.filter(|at| *at <= span.until);
     let deliveries = incident_deliveries(tx, organisation_id, id, resolved_at, span.until).await?;
+
     let mut outage = Outage {
         opened_at: incident.opened_at,
         resolved_at,
@@ -111,6 +113,7 @@ async fn outage(
         pages: pages(&events, &deliveries, span),
         acknowledged: incident.acknowledged_at.is_some(),
     };
+
     let mut failing = BTreeSet::new();
     for event in &events {
         if (badness(event.verdict), event.scope) > (badness(outage.verdict), outage.scope) {
@@ -125,8 +128,10 @@ async fn outage(
     Ok(Some(outage))
 }
 
-/// The notifications, each once, however many people got it. Includes those of the group's lead,
-/// and leaves out reminders, and those of low priority that are not about a failure rate.
+/// Returns the distinct notifications sent for an incident, regardless of the number of recipients.
+///
+/// Group notifications are included. Reminders are excluded, as are low-priority notifications
+/// unless they concern a failure rate.
 fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<Page> {
     let mut pages: Vec<(Key, Page)> = Vec::new();
     let within = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.at);
@@ -135,24 +140,28 @@ fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<P
         notice.kind != NoticeKind::Reminder
             && (!sent.quiet || notice.cause.as_deref() == Some(FAILURE_RATE))
     };
+
     for sent in deliveries.iter().filter(within).filter(counts) {
         let notice = &sent.delivery.notice;
-        // A notification has an event of its own, so it reports the last decision before that.
+        // A notification is a separate timeline event, so find the last decision that preceded it.
         let is_before = |event: &Event| match sent.through {
             None => event.number <= notice.event_number,
             Some(_) => event.at <= sent.at,
         };
         let place = events.iter().rposition(is_before).unwrap_or(0);
         let Some(event) = events.get(place) else { continue };
+
         let key = match sent.through {
             _ if !tells_the_beginning(notice) => Key::Ended,
             None if notice.kind == NoticeKind::Widened => Key::Widened(event.number),
-            // Later channels and a group that widens repeat what people know.
+            // Notifications to additional channels, or about a group growing in scope, are
+            // duplicates of the opening notification.
             _ => Key::Began { is_quiet: sent.quiet },
         };
         if pages.iter().any(|(other, _)| *other == key) {
             continue;
         }
+
         let vote = events[..=place].iter().rev().find_map(input);
         let page = Page {
             at: sent.at,
@@ -166,19 +175,20 @@ fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<P
     pages.into_iter().map(|(_, page)| page).collect()
 }
 
-/// What counts as one notification, however many people get it.
+/// Deduplication key for a notification that is sent to several recipients.
 #[derive(PartialEq, Eq)]
 enum Key {
-    /// A failure rate can begin as a warning, and again as an outage.
+    /// Keyed by priority, because a failure rate incident can be announced first as a warning and
+    /// again as an outage.
     Began {
         is_quiet: bool,
     },
-    /// With the number of the decision.
+    /// The incident's scope grew. Contains the event number of that decision.
     Widened(i64),
     Ended,
 }
 
-/// The planner's input, if the event has one.
+/// Extracts the incident planner's input from an event's evidence, if present.
 fn input(event: &Event) -> Option<Input> {
     serde_json::from_value(event.evidence.get("input")?.clone()).ok()
 }

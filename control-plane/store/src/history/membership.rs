@@ -1,8 +1,8 @@
-//! What people learned about an incident through another one, the lead of its group.
+//! Finds the notifications that covered an incident through its group.
 //!
-//! The deliveries of a group are those of its lead. A member that joins shares the notification
-//! about the group's beginning, even if it was sent before, and the one about the group's end. For
-//! a member that is only listed, people got no notification.
+//! A group's deliveries are stored under its lead incident. An incident that joins shares the
+//! group's opening notification, even if that was sent earlier, and its recovery notification. A
+//! suppressed member is listed in the group, but users are not notified about it.
 
 use crate::deliveries::{self, Delivery};
 use crate::params;
@@ -14,25 +14,26 @@ use hyperverge_control_core::time::Timestamp;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
-/// How many events about groups and notifications are read from one timeline, the newest ones.
+/// Maximum number of grouping and notification events to load per incident. The most recent are
+/// kept.
 const EVENTS: i64 = 100;
-/// How many low-priority events are read of one incident.
+/// Maximum number of low-priority events to load per incident.
 const QUIET: i64 = 500;
 
-/// How an incident joined a group.
+/// A record of an incident joining a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Joined {
     pub group: GroupId,
-    /// The incident whose notifications are the group's.
+    /// The lead incident, under which the group's notifications are stored.
     pub lead: IncidentId,
     pub at: Timestamp,
-    /// It is only listed, and its own notification is suppressed.
+    /// Whether the incident is only listed in the group, with its own notification suppressed.
     pub suppressed: bool,
-    /// Something was decided about its own notification since then.
+    /// Whether a separate notification decision was made for the incident after it joined.
     pub moved_on: bool,
 }
 
-/// The evidence of an incident that joined a group.
+/// The evidence stored with a `grouped` timeline event.
 #[derive(Deserialize)]
 struct Evidence {
     group: Group,
@@ -45,7 +46,7 @@ struct Group {
     lead: IncidentId,
 }
 
-/// The groups that the incident joined by `until`, in order.
+/// Returns the groups that the incident had joined by `until`, oldest first.
 pub async fn joins(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -56,6 +57,7 @@ pub async fn joins(
         FROM incident_events WHERE organisation_id = $1 AND incident_id = $2 AND at <= $3
             AND kind IN ('grouped', 'paged', 'held')
         ORDER BY number DESC LIMIT $4";
+
     let values = params![organisation_id, incident_id, until, EVENTS];
     let (mut found, mut own) = (Vec::new(), None);
     for row in &tx.fetch_all(SQL, values).await? {
@@ -69,11 +71,13 @@ pub async fn joins(
 }
 
 impl Joined {
-    /// How an event says that the incident joined a group, if it does. `own` is when its own
-    /// notification was last decided about.
+    /// Parses a timeline event, returning `None` unless it records the incident joining a group.
+    ///
+    /// `last_decision_at` is the time of the latest decision about the incident's own notification.
     fn by(row: &Row, own: Option<Timestamp>) -> Result<Option<Self>, StoreError> {
         let Some(text) = row.get::<Option<String>>("evidence")? else { return Ok(None) };
-        // The evidence belongs to the lead, or another version wrote it.
+        // Parsing fails if the evidence is for the lead incident or was written by a different
+        // release.
         let Ok(Evidence { group, plan }) = serde_json::from_str(&text) else { return Ok(None) };
         let Some(join) = plan.joins.first() else { return Ok(None) };
         let at = row.get("at")?;
@@ -87,41 +91,43 @@ impl Joined {
         }))
     }
 
-    /// The newest group whose notification included the incident.
+    /// Returns the most recent membership whose group notification included the incident.
     pub fn notified(joins: &[Self]) -> Option<&Self> {
         joins.iter().rfind(|joined| !joined.suppressed)
     }
 
-    /// When a notification of the lead informed people about the incident, which was resolved at
-    /// `resolved_at`; `None` if it did not.
+    /// Returns when a group `delivery` notified users about this member, or `None` if it did not
+    /// cover the member.
+    ///
+    /// `resolved_at` is when the member incident resolved.
     pub fn heard(&self, delivery: &Delivery, resolved_at: Option<Timestamp>) -> Option<Timestamp> {
         if tells_the_beginning(&delivery.notice) {
-            // The group's earlier notifications did not name it.
+            // Notifications created before the incident joined the group did not mention it.
             return Some(delivery.created_at).filter(|at| *at >= self.at);
         }
         resolved_at.filter(|at| *at <= delivery.created_at).map(|_| delivery.created_at)
     }
 }
 
-/// Whether a notification says that the incident began.
+/// Returns `true` if the notice informs the recipient that the incident opened.
 pub fn tells_the_beginning(notice: &Notice) -> bool {
     notice.kind != NoticeKind::Resolved || notice.opening_included
 }
 
-/// A delivery that informed people about an incident.
+/// A delivery that notified users about an incident.
 #[derive(Debug, Clone)]
 pub struct IncidentDelivery {
     pub delivery: Delivery,
-    /// When it was created.
+
     pub at: Timestamp,
-    /// The lead of the group, if the notification was the group's.
+    /// The group's lead incident, if this was a group notification.
     pub through: Option<IncidentId>,
-    /// Low priority: the monitor was not down by its quorum.
+    /// Whether the notification was low priority, because fewer than a quorum of regions were down.
     pub quiet: bool,
 }
 
-/// Every delivery that informed people about an incident: its own, and those of the lead whose
-/// group it joined by `until`.
+/// Returns all deliveries that covered an incident, whether sent directly or for a group that it
+/// had joined by `until`.
 pub async fn incident_deliveries(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -138,6 +144,7 @@ pub async fn incident_deliveries(
         through: None,
     });
     let mut found: Vec<IncidentDelivery> = own.collect();
+
     let joins = joins(tx, organisation_id, incident_id, until).await?;
     let Some(joined) = Joined::notified(&joins) else { return Ok(found) };
     let quiet = quiet_events(tx, organisation_id, joined.lead).await?;
@@ -147,16 +154,20 @@ pub async fn incident_deliveries(
             found.push(IncidentDelivery { delivery, at, through: Some(joined.lead), quiet });
         }
     }
+
     found.sort_by_key(|sent| (sent.at, sent.delivery.id));
     Ok(found)
 }
 
-/// Older versions stored the priority only with the intent.
+/// Returns `true` if the delivery is low priority.
+///
+/// Older releases stored the priority only in the notification request, so `low_priority_events` is
+/// checked as well.
 fn is_quiet(delivery: &Delivery, quiet_events: &BTreeSet<i64>) -> bool {
     delivery.notice.is_low_priority || quiet_events.contains(&delivery.notice.event_number)
 }
 
-/// The events of an incident that are notified with low priority.
+/// Returns the numbers of the incident's events that requested a low-priority notification.
 async fn quiet_events(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -168,7 +179,7 @@ async fn quiet_events(
     rows.iter().map(|row| row.get("event_number")).collect()
 }
 
-/// The name of an incident's subject.
+/// Returns the name of an incident's subject.
 pub async fn subject_name(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,7 +1,8 @@
-//! The past of one monitor, for `hyperverge_control_core::history`: what another policy would have
-//! decided, and what the state was at a time.
+//! Loads a monitor's history for `hyperverge_control_core::history`, which replays it under another
+//! policy or reconstructs the state at a given time.
 //!
-//! All reads have limits. What retention has deleted is missing, and the caller must say so.
+//! All queries are bounded. Data deleted by retention is absent, and callers must make that clear
+//! to the user.
 
 mod arrivals;
 mod checks;
@@ -30,10 +31,10 @@ pub use past::{Depth, moment, read, run_up};
 pub use revisions::{revisions, revisions_of};
 pub(crate) use surroundings::{by_monitor, listed_spans, surroundings};
 
-/// How many times of distrust are read, the newest ones.
+/// Maximum number of distrust periods to load. The most recent are kept.
 const DISTRUST_PERIODS: i64 = 1_000;
 
-/// When these agents were distrusted, at any time from `from` to `until`.
+/// Returns the periods overlapping `from..=until` in which the given agents were distrusted.
 pub async fn distrust_periods(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -59,8 +60,8 @@ pub async fn distrust_periods(
         .collect()
 }
 
-/// Up to what time each of these agents had reported everything by `until`, from its batches since
-/// `from`.
+/// Returns each agent's watermark, the time up to which it had reported all results, based on the
+/// batches received in `from..=until`.
 pub async fn marks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -85,7 +86,7 @@ pub async fn marks(
         .collect()
 }
 
-/// Every region that the organisation has or had, by name.
+/// Returns all of the organisation's regions, including retired regions, ordered by name.
 pub async fn places(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Reads the whole past of a monitor within a time.
+//! Loads a monitor's complete history for a time range.
 
 use super::surroundings::{agents_of, surroundings};
 use super::{Span, arrivals, marks, missed, revisions, undated};
@@ -11,21 +11,20 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// How much earlier to start reading than the specification requires, ms.
+/// Safety margin added to the lookback period that a monitor's thresholds require.
 const RUN_UP_MS: TimeDelta = TimeDelta::from_mins(10);
-/// The earliest start of reading, ms before the time.
+/// Upper bound on the lookback period.
 const RUN_UP_MAX_MS: TimeDelta = TimeDelta::from_days(2);
 
-/// How far back to search for an agent's last complete batch, ms.
+/// How far back to search for an agent's last complete batch.
 const MARKS_MS: TimeDelta = TimeDelta::from_hours(1);
 
-/// How long before a time results still influence the state at that time, ms. This depends on the
-/// specification's thresholds.
+/// Returns how far back results can still affect a monitor's state, given its thresholds.
 pub fn run_up(spec: &MonitorSpec) -> TimeDelta {
     let thresholds = Thresholds::of(spec);
     let interval = TimeDelta::from_std(spec.interval.0);
     let streaks = i64::from(thresholds.fail_after) + i64::from(thresholds.recover_after);
-    // A failure rate depends on the checks that a region remembers.
+    // A failure rate policy also depends on each region's window of recent checks.
     let streaks = streaks + spec.policy.failure_rate.0.map_or(0, |_| i64::from(CHECKS));
     thresholds
         .stale_after_ms
@@ -34,17 +33,16 @@ pub fn run_up(spec: &MonitorSpec) -> TimeDelta {
         .min(RUN_UP_MAX_MS)
 }
 
-/// How much to read.
+/// Controls how much history is loaded.
 #[derive(Debug, Clone, Copy)]
 pub struct Depth {
-    /// The largest numbers of results and of ranges of missed slots.
     pub results: usize,
     pub ranges: i64,
-    /// Whether people will see the messages of the checks.
+    /// Whether to load check messages for display to users.
     pub messages: bool,
 }
 
-/// Everything that is stored about `span`.
+/// Loads the monitor's history for `span`, along with statistics about the data read.
 pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Read), StoreError> {
     let mut found = arrivals(tx, span, depth.results, depth.messages).await?;
     let confirmations = found.iter().filter(|arrival| is_confirmation(&arrival.step)).count();
@@ -55,17 +53,19 @@ pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Rea
         undated: undated(tx, span).await?.unsigned_abs(),
         first_at: found.first().map(|arrival| arrival.received_at),
     };
+
     let missed = missed(tx, span, depth.ranges).await?;
     read.missed_ranges = missed.len() as u64;
     found.extend(missed);
     found.sort_by_key(|arrival| arrival.received_at);
+
     let revisions = revisions(tx, span.organisation_id, span.monitor_id, span.until).await?;
     let around = surroundings(tx, &[span]).await?.pop().unwrap_or_default();
     Ok((History { arrivals: found, revisions, ..around }, read))
 }
 
-/// Everything that had arrived by `at` and still influenced the state then, with the span that was
-/// read.
+/// Loads the history needed to reconstruct a monitor's state at time `at`, and returns it with the
+/// span that it covers.
 pub async fn moment(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -78,6 +78,7 @@ pub async fn moment(
     let from = at.saturating_sub(run_up);
     let span = Span { organisation_id, monitor_id, from, until: at };
     let (mut history, found) = read(tx, span, depth).await?;
+
     let agents = agents_of(&history.assignments);
     let since = from.max(at.saturating_sub(MARKS_MS));
     history.marks = marks(tx, organisation_id, agents, since, at).await?;

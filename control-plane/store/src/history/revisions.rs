@@ -1,4 +1,4 @@
-//! The specifications that monitors had.
+//! Loads past revisions of monitor specifications.
 
 use crate::params;
 use crate::{StoreError, Tx, regions, specs};
@@ -8,11 +8,13 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_logging::warn;
 use std::collections::BTreeMap;
 
-/// How many specifications of one monitor are read, the newest ones.
+/// Maximum number of revisions to load per monitor. The most recent are kept.
 const REVISIONS: i64 = 1_000;
 
-/// The specifications that were in force until `until`, in order. One that only a newer version can
-/// read is left out. They name regions by their present names.
+/// Returns the monitor's revisions up to `until`, oldest first.
+///
+/// Revisions that only a newer release can parse are skipped. Renamed regions appear under their
+/// current names.
 pub async fn revisions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -23,7 +25,7 @@ pub async fn revisions(
     Ok(found.remove(&monitor_id).unwrap_or_default())
 }
 
-/// Like [`revisions()`], for several monitors.
+/// Like [`load_revisions`], but for several monitors.
 pub async fn revisions_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -35,6 +37,7 @@ pub async fn revisions_of(
         FROM monitor_revisions WHERE organisation_id = $1 AND +created_at <= $3 AND monitor_id ", uuids "$2",
         ") r WHERE place <= $4 ORDER BY revision");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, until, REVISIONS]).await?;
+
     let mut found: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
     for row in &rows {
         let (monitor_id, number): (MonitorId, i64) = (row.get("monitor_id")?, row.get("revision")?);
@@ -50,6 +53,7 @@ pub async fn revisions_of(
             }
         }
     }
+
     let former = regions::former_names(tx, organisation_id).await?;
     for Revision { spec, created_at, .. } in found.values_mut().flatten() {
         for name in &mut spec.regions {

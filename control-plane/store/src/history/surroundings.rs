@@ -1,4 +1,4 @@
-//! Reads who checked some monitors of an organisation, and whose results counted.
+//! Loads the context for monitor history: which agents were assigned, and whose results counted.
 
 use super::{Span, distrust_periods, places};
 use crate::{Row, StoreError, Tx, assignments, listed_id, rows_text, votes};
@@ -9,15 +9,16 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many assignments of one monitor are read, the newest ones.
+/// Maximum number of assignments to load per monitor. The most recent are kept.
 const ASSIGNMENTS: i64 = 10_000;
 
-/// The history of each span, without its revisions and reports.
+/// Returns a partial `History` for each span, with everything except revisions and reports.
 pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<History>, StoreError> {
     let Some(&Span { organisation_id, from, .. }) = spans.iter().min_by_key(|it| it.from) else {
         return Ok(Vec::new());
     };
     let until = spans.iter().map(|span| span.until).fold(from, Timestamp::max);
+
     let mut assignments = assignments(tx, organisation_id, spans).await?;
     let agents = agents_of(assignments.values().flatten());
     let distrust = distrust_periods(tx, organisation_id, agents, from, until).await?;
@@ -25,6 +26,7 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
     let mut abilities = votes::past_abilities(tx, organisation_id, monitor_ids).await?;
     let revocations = votes::revocations(tx, organisation_id, from).await?;
+
     let history = |span: &Span| {
         let assignments = assignments.remove(&span.monitor_id).unwrap_or_default();
         let (agents, lasts) = (agents_of(&assignments), |until: Timestamp| until >= span.from);
@@ -47,7 +49,7 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
     Ok(spans.iter().map(history).collect())
 }
 
-/// The agents that were assigned at any time of each span, in order.
+/// Returns the assignments that overlap each span, oldest first, keyed by monitor ID.
 async fn assignments(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -70,7 +72,7 @@ async fn assignments(
     })
 }
 
-/// The agents that were assigned, each once.
+/// Returns the distinct agent IDs in `assignments`.
 pub(super) fn agents_of<'a>(
     assignments: impl IntoIterator<Item = &'a PastAssignment>,
 ) -> Vec<String> {
@@ -78,7 +80,7 @@ pub(super) fn agents_of<'a>(
     agents.into_iter().cloned().collect()
 }
 
-/// Spans as rows for [`crate::listed!`].
+/// Encodes spans as JSON rows for [`crate::listed!`].
 pub(crate) fn listed_spans(spans: &[Span]) -> String {
     rows_text(spans.iter().map(|&Span { monitor_id, from, until, .. }| {
         json!({
@@ -88,7 +90,7 @@ pub(crate) fn listed_spans(spans: &[Span]) -> String {
     }))
 }
 
-/// Sorts rows by their column `monitor_id`.
+/// Parses rows and groups them by their `monitor_id` column.
 pub(crate) fn by_monitor<T>(
     rows: &[Row],
     read: impl Fn(&Row) -> Result<T, StoreError>,

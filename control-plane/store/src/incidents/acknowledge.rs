@@ -1,6 +1,7 @@
-//! Stores the acknowledgement of an incident, and undoes it.
+//! Acknowledges and unacknowledges incidents.
 //!
-//! The notification of a group names only its lead. So acknowledging the lead acknowledges the group.
+//! A group notification identifies only the lead incident, so acknowledging the lead acknowledges
+//! the whole group.
 
 use super::{Incident, insert_event_of, read};
 use crate::alerts::marks;
@@ -11,7 +12,7 @@ use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::paging::Mark;
 use hyperverge_control_core::time::Timestamp;
 
-/// The open members of the group that the incident `$2` leads, if people were notified of them.
+/// SQL condition matching the open, already notified incidents in the group led by incident `$2`.
 macro_rules! members {
     () => {
         "resolved_at IS NULL AND (paged OR told_quietly) AND group_id IN (SELECT g.id
@@ -20,18 +21,18 @@ macro_rules! members {
     };
 }
 
-/// Who acknowledges.
+/// The actor who acknowledges an incident.
 #[derive(Debug, Clone, Copy)]
 pub struct Acknowledger<'a> {
-    /// A person, a token, or the channel whose link somebody used.
+    /// ID of the user, the API token, or the channel whose acknowledgement link was used.
     pub id: UserId,
-    /// For the timeline.
+    /// How the actor is shown in the timeline.
     pub description: &'a str,
-    /// The name that somebody without an account gave.
+    /// The name entered by an actor who has no account.
     pub name: Option<&'a str>,
 }
 
-/// The name of a person or a token in a timeline.
+/// Returns the display name of a user or API token, for use in a timeline.
 pub async fn describe(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -45,8 +46,9 @@ pub async fn describe(
     row.map_or_else(|| Ok(String::new()), |row| row.get("name"))
 }
 
-/// Stores that `user_id` acknowledges an incident. Returns false if it is resolved, already
-/// acknowledged, or does not exist.
+/// Acknowledges an incident on behalf of a user.
+///
+/// Returns `false` if the incident is resolved, is already acknowledged or does not exist.
 pub async fn acknowledge(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -59,7 +61,7 @@ pub async fn acknowledge(
     acknowledge_as(tx, organisation_id, id, by, now).await
 }
 
-/// Like [`acknowledge`], for anybody. Reminders that still wait are not sent.
+/// Like [`acknowledge`], but for any kind of actor. Pending reminders are cancelled.
 pub async fn acknowledge_as(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -77,8 +79,10 @@ pub async fn acknowledge_as(
     const REMINDERS: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3
         WHERE organisation_id = $1 AND incident_id = $2 AND kind = 'reminder' AND state = 'pending'
             AND lease_until IS NULL";
+
     let values = params![organisation_id, id, now, by.id, by.name.map(str::to_owned)];
     let rows = tx.fetch_all(INCIDENTS, values).await?;
+
     let summary = format!("{} takes care of it", by.description);
     for row in &rows {
         insert_event_of(
@@ -91,12 +95,15 @@ pub async fn acknowledge_as(
         )
         .await?;
     }
+
     tx.execute(REMINDERS, params![organisation_id, id, now]).await?;
     Ok(!rows.is_empty())
 }
 
-/// Undoes the acknowledgement of an incident, and of the group that it leads. The next comparison
-/// sends the steps and reminders that are due. Returns false if nothing was acknowledged.
+/// Removes the acknowledgement from an incident and from any group that it leads. Returns `false`
+/// if nothing was acknowledged.
+///
+/// The next alert reconciliation sends any escalation steps and reminders that are due.
 pub async fn unacknowledge(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -112,14 +119,17 @@ pub async fn unacknowledge(
         members!(),
         ")) RETURNING id"
     );
+
     let ids: Vec<IncidentId> =
         tx.fetch_as(SQL, params![organisation_id, id], |row| row.get("id")).await?;
+
     let by = describe(tx, organisation_id, user_id).await?;
     let summary = format!("{by} undid the acknowledgement");
     for id in &ids {
         let event = (EventKind::Unacknowledged.as_str(), summary.as_str());
         insert_event_of(tx, organisation_id, *id, user_id, event, now).await?;
     }
+
     let mark = |id: &IncidentId| Mark {
         incident_id: *id,
         due_at: Timestamp::UNIX_EPOCH,
@@ -129,7 +139,7 @@ pub async fn unacknowledge(
     Ok(!ids.is_empty())
 }
 
-/// An open member of the group that `lead` leads, if possible one that nobody has acknowledged.
+/// Returns an open incident from the group led by `lead_id`, preferring unacknowledged incidents.
 pub async fn open_member(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Writes what decisions about notifications change in incidents.
+//! Applies the results of notification decisions to incidents.
 
 use crate::params;
 use crate::{Row, StoreError, Tx, listed_id, rows_text};
@@ -17,6 +17,7 @@ pub async fn announce(
     if announced.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$2", [id uuid, made_at bigint, finding text, is_outage boolean],
         "UPDATE incidents SET announced_at = l.made_at, announced_as = l.finding,
             paged = incidents.paged OR l.is_outage
@@ -28,7 +29,8 @@ pub async fn announce(
     tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
-/// Sets [`Incident::stays_warning`](super::Incident).
+/// Marks incidents as notified at low priority, so that they remain warnings. Incidents that have
+/// already paged are skipped.
 pub async fn keep_warnings(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -54,6 +56,7 @@ pub async fn regrade(
         "UPDATE incidents SET state = 'open', announced_at = $3, acknowledged_at = NULL,
             acknowledged_by = NULL, acknowledged_as = NULL
         WHERE organisation_id = $1 AND id = $2 AND state = 'acknowledged'";
+
     for Regrade { incident_id, severity, needs_acknowledgement } in regrades {
         tx.execute(SEVERITY, params![organisation_id, *incident_id, severity.as_str()]).await?;
         if *needs_acknowledgement {
@@ -63,10 +66,13 @@ pub async fn regrade(
     Ok(())
 }
 
-/// The newest event of an incident, its start and its end. The record can move these two without an event.
+/// An incident's `(last event number, start time, recovery time)`, used to detect changes.
+///
+/// The times are included because recalculating verdict history can change them without adding an
+/// event.
 pub type Version = (i64, Timestamp, Option<Timestamp>);
 
-/// Reads the versions of these incidents, and locks nothing.
+/// Returns the versions of the given incidents without locking them.
 pub async fn versions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -84,7 +90,7 @@ pub async fn versions(
     rows.iter().map(read).collect()
 }
 
-/// Locks these incidents until the commit. Returns the number of each one's newest event.
+/// Locks the given incidents until the transaction ends, and returns their latest event numbers.
 pub async fn lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,

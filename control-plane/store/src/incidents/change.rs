@@ -1,7 +1,7 @@
-//! Writes what the planner decided about incidents.
+//! Stores the changes produced by the incident planner.
 //!
-//! When something fails that thousands of monitors share, one transaction of ingest changes all of
-//! them. So a few statements write any number of incidents.
+//! Writes are batched, because a shared dependency failing can change thousands of incidents in a
+//! single ingest transaction.
 
 use super::{Incident, open_of};
 use crate::intents::{self, Intent};
@@ -16,10 +16,10 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use serde_json::{Value, json};
 
-/// How many changes one statement writes.
+/// Maximum number of changes written per statement.
 const CHANGES: usize = 500;
 
-/// What an incident is about.
+/// The monitor, agent or other resource that an incident concerns.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subject {
     pub kind: SubjectKind,
@@ -27,29 +27,32 @@ pub struct Subject {
     pub name: String,
 }
 
-/// A change to the incident of a subject. `incident` is the one that [`open_of`] locked.
+/// A change to a subject's incident. If `incident` is set, it must have been locked by
+/// [`lock_open`].
 #[derive(Debug)]
 pub struct NewChange {
     pub subject: Subject,
-    /// The track of a new incident.
+    /// The track to use if the change opens a new incident.
     pub track: Track,
     pub incident: Option<Incident>,
     pub change: Change,
     pub evidence: Value,
-    /// When the failure ended. A new incident that has this is stored as resolved.
+    /// When the subject recovered. If this is set for a new incident, the incident is stored as
+    /// already resolved.
     pub recovered_at: Option<Timestamp>,
 }
 
-/// An event of an incident's timeline.
+/// Identifies an event in an incident's timeline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EventKey {
     pub incident_id: IncidentId,
     pub number: i64,
 }
 
-/// Compares the condition of a subject with its open incident, and writes the change, if there is
-/// one. Returns that, and the incident that is open afterwards. New figures in the summary are no
-/// change, but the next message has them.
+/// Opens, updates or resolves a subject's incident to match its current condition.
+///
+/// Returns the change, if any, and the ID of the incident that remains open. Updated numbers in the
+/// summary don't count as a change, but are stored for the next notification.
 pub async fn follow(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -61,6 +64,7 @@ pub async fn follow(
     let (incident, open) = open_of(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
     let condition = condition(open.as_ref());
     let summary = condition.summary().map(str::to_owned);
+
     let Some(change) = incident::follow(open.as_ref(), condition, now) else {
         if let Some((it, summary)) =
             incident.as_ref().zip(summary).filter(|(it, new)| it.summary != *new)
@@ -71,6 +75,7 @@ pub async fn follow(
         }
         return Ok((None, incident.map(|it| it.id)));
     };
+
     let (subject, track) = (subject.clone(), Track::Verdict);
     let new = NewChange { subject, track, incident, change, evidence, recovered_at: None };
     let id = record_one(tx, organisation_id, &new, now).await?;
@@ -78,7 +83,7 @@ pub async fn follow(
     Ok((Some(new.change), open))
 }
 
-/// Like [`record_all`], for one change. Returns the incident's id.
+/// Like [`record_all`], but for a single change. Returns the incident ID.
 pub async fn record_one(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -90,9 +95,11 @@ pub async fn record_one(
     Ok(numbered.id)
 }
 
-/// Writes changes of different subjects' incidents: the rows, an event with its evidence, and the
-/// pending notification of each. Returns [`StoreError::Conflict`] if another transaction has opened
-/// one of them. Then run the whole transaction again.
+/// Stores changes to the incidents of distinct subjects, each with its timeline event, evidence and
+/// pending notification.
+///
+/// Returns [`StoreError::Conflict`] if another transaction opened one of the incidents first, in
+/// which case retry the whole transaction.
 pub async fn record_all(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -120,7 +127,7 @@ async fn write(
     intents::insert_all(tx, organisation_id, &intents).await.map(drop)
 }
 
-/// A change, with the incident and the number of its event.
+/// A change with its assigned incident ID and event number.
 struct Numbered<'a> {
     id: IncidentId,
     number: i64,
@@ -147,7 +154,7 @@ impl<'a> Numbered<'a> {
         })
     }
 
-    /// The columns of an incident's row that a change sets.
+    /// Returns the incident columns that this change sets, as a JSON object.
     fn columns(&self) -> Result<Value, StoreError> {
         let change = &self.of.change;
         Ok(json!({
@@ -182,6 +189,7 @@ async fn insert(
             l.severity, l.cause, l.summary, l.regions, l.started_at, $2, 1, FALSE, l.track,
             l.details, l.recovered_at, CASE WHEN l.recovered_at IS NOT NULL THEN $2 END
         FROM listed l");
+
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_none()) {
         let mut row = one.columns()?;
@@ -196,6 +204,7 @@ async fn insert(
     if rows.is_empty() {
         return Ok(());
     }
+
     let values = params![organisation_id, now, rows_text(rows.into_iter())];
     tx.execute(sql, values).await.map(drop)
 }
@@ -216,6 +225,7 @@ async fn update(
             started_at = l.started_at, flaps = l.flaps, recovered_at = l.recovered_at
         FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id",
         hint "incidents.id IN (SELECT id FROM listed)");
+
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_some()) {
         let mut row = one.columns()?;
@@ -229,6 +239,7 @@ async fn update(
     if rows.is_empty() {
         return Ok(());
     }
+
     tx.execute(sql, params![organisation_id, rows_text(rows.into_iter())]).await.map(drop)
 }
 
@@ -245,6 +256,7 @@ async fn insert_events(
             scope, summary, evidence)
         SELECT $1, l.incident_id, l.number, $2, l.kind, l.verdict, l.scope, l.summary, l.evidence
         FROM listed l");
+
     let rows = changes.iter().map(|one| {
         let change = &one.of.change;
         let evidence = json!({ "input": one.of.evidence, "reasons": change.reasons });

@@ -1,4 +1,4 @@
-//! Finds the open incidents that a decision about notifications depends on.
+//! Finds the open incidents that are relevant to notification decisions.
 
 use super::{Incident, read};
 use crate::params;
@@ -6,7 +6,8 @@ use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 
-/// The open incidents of monitors that are down, or degraded since after `recent`, the newest first.
+/// Returns the open incidents of monitors that are down or became degraded after `degraded_after`,
+/// most recent first.
 pub async fn open_and_failing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -20,7 +21,7 @@ pub async fn open_and_failing(
     tx.fetch_as(SQL, params![organisation_id, limit, recent], read).await
 }
 
-/// Those of [`open_and_failing`] that others may form a group with.
+/// Returns the subset of [`list_failing`] that other incidents may be grouped with.
 pub async fn influential(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -37,7 +38,7 @@ pub async fn influential(
     tx.fetch_as(SQL, params![organisation_id, limit, recent], |row| row.get("id")).await
 }
 
-/// The open incidents of those of these monitors that are down.
+/// Returns the given monitors' open incidents that have a `down` verdict.
 pub async fn outages_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -49,7 +50,7 @@ pub async fn outages_of(
     tx.fetch_as(sql, params![organisation_id, subjects], read).await
 }
 
-/// The open incidents of these monitors.
+/// Returns the open incidents of the given monitors.
 pub async fn open_of_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,

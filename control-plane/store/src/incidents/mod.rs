@@ -1,7 +1,7 @@
-//! Step 6: incidents and their timelines.
+//! Storage for incidents and their timelines (step 6 of the pipeline).
 //!
-//! A partial unique index ensures that a subject has only one open incident on each track. A change locks the
-//! incident's row first and takes the next event number from it, so a timeline has no gaps.
+//! A partial unique index allows at most one open incident per subject and track. Each change locks
+//! the incident's row before taking the next event number from it, so event numbers have no gaps.
 
 mod acknowledge;
 mod announce;
@@ -31,24 +31,25 @@ pub use hyperverge_control_core::incident::Incident;
 pub use open::{open_of, open_of_all, open_on};
 pub use reach::newly_reached;
 
-/// An event of an incident's timeline.
+/// An event in an incident's timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Event {
-    /// Starts at 1.
+    /// Position in the timeline, starting at 1.
     pub number: i64,
     pub at: Timestamp,
     pub kind: String,
     pub verdict: Verdict,
     pub scope: Scope,
     pub summary: String,
-    /// The planner's input and reasons.
+    /// The input and reasoning behind the incident planner's decision.
     pub evidence: serde_json::Value,
 }
 
-/// Which incidents a list contains.
+/// Criteria for listing incidents.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
-    /// `Some(true)`: resolved ones; `Some(false)`: open or acknowledged ones.
+    /// `Some(true)` selects resolved incidents, and `Some(false)` selects open or acknowledged
+    /// incidents.
     pub resolved: Option<bool>,
     /// Only incidents in this state.
     pub state: Option<IncidentState>,
@@ -57,14 +58,14 @@ pub struct Filter {
     pub scope: Option<Scope>,
     pub severity: Option<Severity>,
     pub group: Option<GroupId>,
-    /// Only incidents that lasted until this time or later, ms.
+    /// Excludes incidents that resolved before this time.
     pub since: Option<Timestamp>,
-    /// Only incidents that began before this time, ms.
+    /// Only include incidents that started before this time.
     pub until: Option<Timestamp>,
 }
 
-/// The statement of [`page`], with a condition for which the database can use an index. Without it,
-/// a list of open incidents would read all of them.
+/// Builds the SQL for [`list_page`] with an extra condition that can use an index. Without that
+/// condition, listing open incidents would scan the whole table.
 macro_rules! page {
     ($narrowed:literal) => {
         concat!(
@@ -85,7 +86,8 @@ macro_rules! page {
     };
 }
 
-/// A page of incidents before `before`, the newest first. Ids rise with time.
+/// Returns a page of incidents with an ID lower than `before`, most recent first. IDs are ordered
+/// by creation time.
 pub async fn page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -100,6 +102,7 @@ pub async fn page(
         _ if filter.subject.is_some() => page!("subject_kind = $4 AND subject_id = $5"),
         _ => page!("TRUE"),
     };
+
     let resolved: i64 = match filter.resolved {
         None => 0,
         Some(false) => 1,
@@ -110,6 +113,7 @@ pub async fn page(
         None => ("", ""),
     };
     let before = before.unwrap_or(IncidentId::max());
+
     let mut values = params![organisation_id, before, resolved, kind, subject, limit];
     values.extend(params![
         filter.state.map_or("", IncidentState::as_str),
@@ -124,7 +128,7 @@ pub async fn page(
     tx.fetch_as(sql, values, read).await
 }
 
-/// The members of each of these groups that failed first, up to `most`, in this order.
+/// Returns the first `limit` incidents in each group, ordered by start time.
 pub async fn of_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -138,7 +142,7 @@ pub async fn of_groups(
     tx.fetch_as(sql, params![organisation_id, groups, most], read).await
 }
 
-/// All members of these groups, also the listed ones.
+/// Returns all incidents in the given groups, including suppressed members.
 pub async fn in_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -148,7 +152,7 @@ pub async fn in_groups(
     tx.fetch_as(sql, params![organisation_id, groups], read).await
 }
 
-/// One incident.
+/// Looks up an incident by ID.
 pub async fn get(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -158,7 +162,8 @@ pub async fn get(
     tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(read).transpose()
 }
 
-/// A page of an incident's timeline in order, after the event `after`. 0 means from the beginning.
+/// Returns a page of timeline events, oldest first, starting after event number `after`. Pass 0 for
+/// the first page.
 pub async fn timeline(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -171,7 +176,7 @@ pub async fn timeline(
     tx.fetch_as(SQL, params![organisation_id, id, after, limit], read_event).await
 }
 
-/// The newest events of an incident's timeline by `until`, in order.
+/// Returns the last `limit` timeline events up to `until`, oldest first.
 pub async fn newest(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -185,7 +190,8 @@ pub async fn newest(
     rows.iter().rev().map(read_event).collect()
 }
 
-/// Like [`newest`], but only decisions about the incident itself, not about notifications.
+/// Like [`latest_events`], but only returns changes to the incident itself, not notification
+/// events.
 pub async fn decisions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -209,8 +215,9 @@ fn read_event(row: &Row) -> Result<Event, StoreError> {
     }))
 }
 
-/// Adds what somebody did or wrote as the newest event of an incident. Its `last_event` must
-/// already count the event.
+/// Appends a user action or comment to an incident's timeline.
+///
+/// The caller must already have incremented the incident's `last_event`.
 pub(super) async fn insert_event_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -227,7 +234,7 @@ pub(super) async fn insert_event_of(
     tx.execute(SQL, params![organisation_id, id, now, kind, summary, evidence]).await.map(drop)
 }
 
-/// The incidents with these ids.
+/// Returns the incidents with the given IDs.
 pub async fn these(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -238,7 +245,7 @@ pub async fn these(
     tx.fetch_as(sql, params![organisation_id, ids], read).await
 }
 
-/// When the verdict of each of these monitors was last down.
+/// Returns when each of the given monitors was last down.
 pub async fn downs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -251,6 +258,7 @@ pub async fn downs(
             AND (verdict = 'down' OR paged) AND subject_id ", texts "$2", " GROUP BY subject_id");
     let ids: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
+
     let mut found = BTreeMap::new();
     for row in &rows {
         let Ok(id) = row.get::<String>("subject_id")?.parse() else { continue };
@@ -262,7 +270,7 @@ pub async fn downs(
     Ok(found)
 }
 
-/// The monitors that these incidents are about.
+/// Returns the IDs of the monitors affected by the given incidents.
 pub async fn monitors_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -276,7 +284,7 @@ pub async fn monitors_of(
     Ok(ids.into_iter().flatten().collect())
 }
 
-/// The open incidents about everything but monitors.
+/// Returns the open incidents whose subject is not a monitor.
 pub async fn open_platform_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -300,7 +308,8 @@ pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
     Ok(incident.with_old_details())
 }
 
-/// Details that a later version wrote may have unknown words. They must not hide the incident.
+/// Parses the `details` column, falling back to the default so that unknown values from a newer
+/// release don't make the incident unreadable.
 pub(crate) fn details(row: &Row) -> Result<Details, StoreError> {
     let text: Option<String> = row.get("details")?;
     Ok(text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default())

@@ -1,4 +1,4 @@
-//! Reads the open incidents of subjects, with what a change of each depends on.
+//! Loads open incidents together with the state needed to plan changes to them.
 
 use super::{Incident, read};
 use crate::params;
@@ -10,7 +10,7 @@ use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
-/// Like [`open_of_all`], for one subject.
+/// Like [`lock_open_many`], but for a single subject.
 pub async fn open_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -21,8 +21,8 @@ pub async fn open_of(
     Ok(open_of_all(tx, organisation_id, kind, ids).await?.remove(subject_id))
 }
 
-/// The open incident that follows the verdict of each of these subjects, by subject. Locks it until
-/// the commit.
+/// Returns the open incident that tracks each subject's verdict, keyed by subject ID. The incidents
+/// are locked until the transaction ends.
 pub async fn open_of_all(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -32,8 +32,10 @@ pub async fn open_of_all(
     open_on(tx, organisation_id, kind, subject_ids, false).await
 }
 
-/// Like [`open_of_all`], or the incidents about certificates instead. Those are not locked, because
-/// the lock of their monitor is enough.
+/// Like [`lock_open_many`], but returns certificate incidents instead if `certificates_only` is
+/// set.
+///
+/// Certificate incidents are not locked, because the lock on their monitor is sufficient.
 pub async fn open_on(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -49,6 +51,7 @@ pub async fn open_on(
         " ORDER BY subject_id, id FOR UPDATE");
     let sql = if of_certificates { plain } else { tx.for_update(plain, locking) };
     let rows = tx.fetch_all(sql, params![organisation_id, kind.as_str(), subject_ids]).await?;
+
     let mut found: BTreeMap<IncidentId, (Incident, Open)> = BTreeMap::new();
     let all: Vec<Incident> = rows.iter().map(read).collect::<Result<_, _>>()?;
     for of_subject in all.chunk_by(|a, b| a.subject_id == b.subject_id) {
@@ -56,10 +59,12 @@ pub async fn open_on(
             of_subject.iter().filter(|one| (one.track == Track::Certificate) == of_certificates);
         let Some(incident) = asked.max_by_key(|one| one.track) else { continue };
         let mut open = begun(incident)?;
-        // An outage must be the newest incident of its monitor, so that it comes first in lists.
+        // Don't escalate an older incident: an outage must be its monitor's most recent incident,
+        // so that it is listed first.
         open.stays_warning |= of_subject.iter().any(|other| other.id > incident.id);
         found.insert(incident.id, (incident.clone(), open));
     }
+
     if !found.is_empty() {
         past(tx, organisation_id, &mut found).await?;
         waiting(tx, organisation_id, &mut found).await?;
@@ -67,7 +72,7 @@ pub async fn open_on(
     Ok(found.into_values().map(|(one, open)| (one.subject_id.clone(), (one, open))).collect())
 }
 
-/// What the row alone says.
+/// Builds the part of the open state that can be derived from the incident row alone.
 fn begun(incident: &Incident) -> Result<Open, StoreError> {
     Ok(Open {
         cause: incident.cause.clone(),
@@ -81,7 +86,7 @@ fn begun(incident: &Incident) -> Result<Open, StoreError> {
     })
 }
 
-/// Adds what their timelines say.
+/// Fills in each incident's last change time and widest outage scope from its timeline.
 async fn past(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -90,6 +95,7 @@ async fn past(
     let sql = crate::among!(tx, "SELECT incident_id, scope, verdict, MAX(at) AS at
         FROM incident_events WHERE organisation_id = $1 AND incident_id ", uuids "$2",
         " GROUP BY incident_id, scope, verdict");
+
     let ids: Vec<IncidentId> = found.keys().copied().collect();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: IncidentId = row.get("incident_id")?;
@@ -102,7 +108,7 @@ async fn past(
     Ok(())
 }
 
-/// Adds the outages whose announcement waits.
+/// Updates the phase of each outage whose notification is still pending.
 async fn waiting(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -116,6 +122,7 @@ async fn waiting(
     if ids.is_empty() {
         return Ok(());
     }
+
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: IncidentId = row.get("incident_id")?;
         let Some((_, open)) = found.get_mut(&id) else { continue };

@@ -1,4 +1,5 @@
-//! How far incidents have spread, for the metric that counts each scope once.
+//! Detects when an incident first reaches a wider scope, so that metrics count each scope only
+//! once.
 
 use super::change::NewChange;
 use crate::params;
@@ -7,8 +8,9 @@ use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use std::collections::BTreeMap;
 
-/// The scopes that these changes widen an open incident to for the first time. Call this before the
-/// changes are stored, because the timeline has the earlier scopes.
+/// Returns the scopes that open incidents reach for the first time as a result of `changes`.
+///
+/// Call this before storing the changes, because previous scopes are read from the timeline.
 pub async fn newly_reached(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -23,6 +25,7 @@ pub async fn newly_reached(
     if widening.is_empty() {
         return Ok(Vec::new());
     }
+
     let sql = crate::among!(tx, "SELECT DISTINCT incident_id, scope FROM incident_events
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
     let ids: Vec<IncidentId> = widening.keys().copied().collect();
@@ -32,6 +35,7 @@ pub async fn newly_reached(
         let widest = widest.entry(row.get("incident_id")?).or_insert(scope);
         *widest = scope.max(*widest);
     }
+
     let is_new =
         |(id, scope): &(IncidentId, Scope)| widest.get(id).is_none_or(|before| scope > before);
     Ok(widening.into_iter().filter(is_new).map(|(_, scope)| scope).collect())

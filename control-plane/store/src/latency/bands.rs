@@ -1,4 +1,4 @@
-//! What was learned of each series, and which series need a visit.
+//! Stores each series' response time baseline, and schedules baseline updates.
 
 use crate::params;
 use crate::series::Series;
@@ -13,16 +13,18 @@ use serde::Deserialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The time of the next visit while learning is off.
+/// Sentinel update time used while baseline learning is disabled. The series becomes due once
+/// learning is enabled.
 pub const WHEN_LEARNING: Timestamp = Timestamp::from_millis(-1);
 
-/// A series to visit.
+/// A series whose baseline is due for an update.
 #[derive(Debug)]
 pub struct DueSeries {
     pub series: Series,
     pub baseline: Baseline,
     pub rule: Rule,
-    /// The monitor's. `None` if it is paused or deleted, or has left the region.
+    /// The monitor's target revision, or `None` if the monitor is paused, deleted or no longer runs
+    /// in this region.
     pub target_revision: Option<i64>,
 }
 
@@ -34,7 +36,8 @@ struct Schedule {
     regions: Vec<String>,
 }
 
-/// Asks for a visit of these series. It locks no row that the task writes.
+/// Requests a baseline update for the given series, without locking any row that the latency task
+/// writes.
 pub async fn mark(tx: &mut Tx, series: BTreeSet<i64>) -> Result<(), StoreError> {
     if series.is_empty() {
         return Ok(());
@@ -45,7 +48,8 @@ pub async fn mark(tx: &mut Tx, series: BTreeSet<i64>) -> Result<(), StoreError> 
     tx.execute(sql, params![numbers(series)]).await.map(drop)
 }
 
-/// Returns up to `most` marked series, and as many that are due. Removes their marks.
+/// Returns up to `limit` series with a requested update, plus up to `limit` series with a scheduled
+/// update. The requests are consumed.
 pub async fn take_due(
     tx: &mut Tx,
     is_learning: bool,
@@ -56,6 +60,7 @@ pub async fn take_due(
         WHERE series IN (SELECT series FROM unusual_series LIMIT $1) RETURNING series";
     const DUE: &str = "SELECT series FROM bands WHERE visit_at BETWEEN $1 AND $2
         ORDER BY visit_at LIMIT $3";
+
     let (first, last) =
         if is_learning { (WHEN_LEARNING, now) } else { (Timestamp::UNIX_EPOCH, Timestamp::MAX) };
     let mut rows = tx.fetch_all(MARKED, params![most]).await?;
@@ -63,7 +68,7 @@ pub async fn take_due(
     rows.iter().map(|row| row.get("series")).collect()
 }
 
-/// These series with their monitors.
+/// Loads the baseline and monitor settings for each of the given series.
 pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, StoreError> {
     let sql = crate::listed!(tx, "$1", [series bigint],
         "SELECT b.*, s.organisation_id, s.monitor_id, s.region_id, d.body, m.open_spec,
@@ -74,14 +79,16 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
             LEFT JOIN monitors m ON m.organisation_id = s.organisation_id AND m.id = s.monitor_id
                 AND m.enabled
         WHERE b.series = l.series");
+
     let read = |row: &Row| {
-        // Only a newer version can read some monitors. They count as paused.
+        // Treat a monitor as paused if only a newer release can parse its specification.
         let schedule = row.json::<Schedule>("open_spec").ok();
         let region = row.get::<Option<String>>("region")?.unwrap_or_default();
         let schedule =
             schedule.filter(|it| it.regions.iter().any(|name| name == "*" || *name == region));
         let (kind, interval) =
             schedule.as_ref().map(|it| (it.kind, it.interval.as_millis())).unwrap_or_default();
+
         Ok(DueSeries {
             series: crate::from_row!(row => Series {
                 get: organisation_id, monitor_id, region_id;
@@ -95,10 +102,11 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
             target_revision: schedule.and(row.get::<Option<i64>>("present_target")?),
         })
     };
+
     tx.fetch_all(sql, params![numbers(series)]).await?.iter().map(read).collect()
 }
 
-/// Stores what was learned of each series that still exists, and the time of its next visit.
+/// Stores `(series ID, baseline, next update time)` entries, skipping series that no longer exist.
 pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, Timestamp)]) -> Result<(), StoreError> {
     let bands = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
             target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
@@ -110,6 +118,7 @@ pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, Timestamp)]) -> Result
     let detectors = crate::listed!(tx, "$1", [series bigint, body bytea],
         "INSERT INTO detectors (series, body) SELECT l.series, l.body FROM listed l CROSS JOIN bands b
         WHERE b.series = l.series ON CONFLICT (series) DO UPDATE SET body = excluded.body");
+
     let rows = rows_text(visits.iter().map(|(series, baseline, visit_at)| {
         let (expires_s, since) = baseline.certificate.map(|it| (it.expires_s, it.since)).unzip();
         json!({
@@ -119,19 +128,20 @@ pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, Timestamp)]) -> Result
         })
     }));
     tx.execute(bands, params![rows]).await?;
+
     let rows = rows_text(visits.iter().map(|(series, baseline, _)| {
         json!({ "series": series, "body": listed_bytes(baseline.detector.encode_to_vec()) })
     }));
     tx.execute(detectors, params![rows]).await.map(drop)
 }
 
-/// Deletes what was learned of a deleted series.
+/// Deletes the baseline of a deleted series.
 pub async fn forget(tx: &mut Tx, series: i64) -> Result<(), StoreError> {
     tx.execute("DELETE FROM bands WHERE series = $1", params![series]).await?;
     tx.execute("DELETE FROM detectors WHERE series = $1", params![series]).await.map(drop)
 }
 
-/// The bands of these monitors' present targets, by series.
+/// Returns the normal response time range for each monitor's current target, keyed by series ID.
 pub async fn of_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -142,6 +152,7 @@ pub async fn of_monitors(
             JOIN bands b ON b.series = s.id AND b.target_revision = m.target_revision
             JOIN detectors d ON d.series = s.id
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", "");
+
     let mut found = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         let id: i64 = row.get("id")?;
@@ -150,7 +161,8 @@ pub async fn of_monitors(
     Ok(found)
 }
 
-/// One that cannot be read is learned again.
+/// Decodes the stored detector. If that fails, returns an empty detector so that the baseline is
+/// relearned.
 fn detector(row: &Row) -> Result<Detector, StoreError> {
     let body: Option<Vec<u8>> = row.get("body")?;
     Ok(body.and_then(|body| Detector::decode(body.as_slice()).ok()).unwrap_or_default())

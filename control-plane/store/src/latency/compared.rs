@@ -1,4 +1,4 @@
-//! Finds monitors whose regions differ, and reads what each region sees now.
+//! Finds monitors that behave differently across regions, and loads each region's current state.
 
 use super::{bands, slowdowns};
 use crate::params;
@@ -11,7 +11,8 @@ use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Up to `most` monitors that fail in some regions, are slow, or have several certificates.
+/// Returns up to `limit` monitors that are failing in some regions, are slow, or have different
+/// certificates across regions.
 pub async fn differing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -34,8 +35,9 @@ pub async fn differing(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// Monitors with an incident or a slowdown in `range`, as far as that was known `at` a time.
-/// Their rank is 0 if it went on then, and 1 if it was over.
+/// Ranks the monitors that had an incident or slowdown in `range`, as known at time `as_of`.
+///
+/// The rank is 0 if the problem was ongoing at that time, and 1 if it had resolved.
 pub async fn ranks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -50,12 +52,14 @@ pub async fn ranks(
         FROM incidents WHERE organisation_id = $1 AND subject_kind = 'monitor'
             AND started_at < $3 AND opened_at < $4 AND (resolved_at IS NULL OR resolved_at > $2)
         GROUP BY subject_id";
+
     let values = params![organisation_id, range.start, range.end, at];
     let mut found: BTreeMap<MonitorId, u8> = BTreeMap::new();
     let mut add = |id: MonitorId, until: Timestamp| {
         let rank = found.entry(id).or_insert(1);
         *rank = (*rank).min(u8::from(until < at));
     };
+
     for row in &tx.fetch_all(SLOWDOWNS, values.clone()).await? {
         add(row.get("monitor_id")?, row.get("until_at")?);
     }
@@ -65,7 +69,7 @@ pub async fn ranks(
     Ok(found)
 }
 
-/// Those of these monitors that are enabled, with the regions that can check them.
+/// Loads the given monitors with the regions that can check them, skipping disabled monitors.
 pub async fn monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -75,11 +79,13 @@ pub async fn monitors(
     if ids.is_empty() {
         return Ok(Vec::new());
     }
+
     let watched = states::watched(tx, organisation_id, ids).await?;
     let mut newest = results::current(tx, organisation_id, ids.to_vec()).await?;
     let open = Timestamp::MAX - TimeDelta::MILLISECOND..Timestamp::MAX;
     let mut open = slowdowns::overlapping(tx, organisation_id, ids.to_vec(), &open, 1).await?;
     let usual = usual(tx, organisation_id, ids).await?;
+
     let enabled = watched.into_iter().filter(|monitor| monitor.spec.enabled);
     let compared = enabled.map(|monitor| {
         let (id, spec) = (monitor.monitor_id, &monitor.spec);
@@ -96,13 +102,15 @@ pub async fn monitors(
                 since: seen.since.unwrap_or(now),
                 reason: seen.reason,
                 message: seen.message,
-                failure: seen.failure,                checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
+                failure: seen.failure,
+                checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
                 address: check.and_then(|check| check.address),
                 slowdown: slowdown.and_then(|mut found| found.pop()),
                 is_above_band: duration.zip(limit).map(|(duration, limit)| duration > limit),
                 certificate,
             })
         };
+
         ComparedMonitor {
             id,
             name: spec.name.clone(),
@@ -114,7 +122,7 @@ pub async fn monitors(
     Ok(compared.collect())
 }
 
-/// The limit and the certificate of a series.
+/// A series' upper bound for normal response times, and its last observed certificate.
 type Usual = (Option<Micros>, Option<SeenCertificate>);
 
 async fn usual(

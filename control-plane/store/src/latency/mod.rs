@@ -1,4 +1,4 @@
-//! Usual durations, slowdowns, and what the comparison of regions reads.
+//! Storage for response time baselines and slowdowns, and queries for comparing regions.
 
 pub mod bands;
 pub mod compared;

@@ -1,4 +1,4 @@
-//! Times of unusual latency.
+//! Storage for slowdowns: periods of unusually high latency.
 
 use crate::params;
 use crate::series::Series;
@@ -9,7 +9,7 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Stores a new slowdown, or the news of one that goes on.
+/// Inserts a new slowdown or updates an ongoing slowdown.
 pub async fn put(
     tx: &mut Tx,
     series: &Series,
@@ -22,6 +22,7 @@ pub async fn put(
         ON CONFLICT (organisation_id, monitor_id, region_id, started_at) DO UPDATE
         SET ended_at = $5, ending = $6, resolved_at = $8, phase = $9, usual_us = $10,
             observed_us = $11, factor = $12";
+
     let Slowdown { started_at, end, phase, usual, observed, factor } = *slowdown;
     let (ended_at, ending) = end.map(|(at, ending)| (at, ending.as_str())).unzip();
     let mut values = params![series.organisation_id, series.monitor_id, series.region_id];
@@ -30,7 +31,7 @@ pub async fn put(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The `most` newest slowdowns that overlap `range`, by monitor and region.
+/// Returns the latest `limit` slowdowns that overlap `range`, for each monitor and region.
 pub async fn overlapping(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -51,7 +52,7 @@ pub async fn overlapping(
     Ok(found)
 }
 
-/// Up to `most` monitors with a slowdown that goes on.
+/// Returns up to `limit` monitors with an ongoing slowdown.
 pub async fn slow_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -63,7 +64,8 @@ pub async fn slow_monitors(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// When and how the newest slowdown of a region, or of any, has ended since a time.
+/// Returns the end time and reason of the latest slowdown resolved at or after `since`, optionally
+/// limited to one region.
 pub async fn newest_ending(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -77,7 +79,7 @@ pub async fn newest_ending(
     row.map(|row| Ok((row.get("ended_at")?, row.word("ending")?))).transpose()
 }
 
-/// The organisations with a slowdown that goes on, or an open incident about one.
+/// Returns the organisations with an ongoing slowdown or an open latency incident.
 pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM slowdowns WHERE resolved_at IS NULL
         UNION SELECT organisation_id FROM incidents

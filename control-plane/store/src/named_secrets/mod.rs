@@ -15,14 +15,14 @@ pub struct StoredSecret {
     pub id: SecretId,
     pub name: String,
     pub hosts: Vec<String>,
-    /// Where a manager keeps the value. `None` if somebody entered it.
+    /// The value's location in a secret manager, or `None` if a user entered it directly.
     pub source: Option<String>,
     pub sealed_value: Vec<u8>,
     pub value_changed_at: Timestamp,
     pub refreshed_at: Option<Timestamp>,
     pub failing_since: Option<Timestamp>,
     pub failure: Option<String>,
-    /// Starts at 1. A refresh raises it only if the value changes.
+    /// Revision number, starting at 1. A refresh increments it only if the value changed.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
@@ -46,7 +46,7 @@ pub const SECRETS: Table<StoredSecret> = Table {
 };
 
 impl StoredSecret {
-    /// The secret with its value.
+    /// Returns the secret with its value decrypted.
     pub fn open(
         &self,
         keys: &Keys,
@@ -58,7 +58,7 @@ impl StoredSecret {
         Ok(NamedSecret { name: self.name.clone(), hosts: self.hosts.clone(), value })
     }
 
-    /// Encrypts `value`, unless the secret has it already. Returns whether it is new.
+    /// Encrypts and sets a new value. Returns `false` if the value is unchanged.
     pub fn set_value(
         &mut self,
         keys: &Keys,
@@ -76,14 +76,16 @@ impl StoredSecret {
     }
 }
 
-/// The encryption binds a value to its secret.
+/// Returns the encryption context that binds an encrypted value to its secret's ID.
 pub fn sealed_value_place(organisation: OrganisationId, secret: SecretId) -> String {
     format!("secret/{organisation}/{secret}")
 }
 
-/// The secret with this name. Keeps it from changing until the commit, because a change cannot
-/// see a use that is not committed. Call it only for a new use: a change locks the owners of stored
-/// ones, and the two would wait for each other.
+/// Looks up a secret by name and takes a shared lock on it until the transaction ends.
+///
+/// The lock is needed because a concurrent update cannot see uncommitted references to the secret.
+/// Only call this when adding a new reference: an update locks the resources that already use the
+/// secret, which could deadlock.
 pub async fn hold(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -96,7 +98,7 @@ pub async fn hold(
     tx.fetch_optional(sql, params![organisation, lower_name]).await?.as_ref().map(read).transpose()
 }
 
-/// The secrets that come from a manager, by name.
+/// Returns the secrets that are fetched from a secret manager, ordered by name.
 pub async fn managed(
     tx: &mut Tx,
     organisation: OrganisationId,

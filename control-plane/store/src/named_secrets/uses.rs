@@ -1,4 +1,5 @@
-//! Which monitor or channel uses which secret. Both are the *owner* of such a use.
+//! Tracks references to named secrets. The monitor or channel that contains a reference is called
+//! its *owner*.
 
 use super::{SECRETS, StoredSecret};
 use crate::{StoreError, Tx};
@@ -11,13 +12,13 @@ use uuid::Uuid;
 /// A monitor or channel that uses a secret.
 #[derive(Debug, Clone)]
 pub struct Owner {
-    /// `monitor` or `channel`.
+    /// The resource type: `monitor` or `channel`.
     pub kind: String,
     pub id: Uuid,
     pub name: String,
 }
 
-/// The secrets that a monitor or channel uses.
+/// Returns the secrets that a monitor or channel uses.
 pub async fn of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -33,7 +34,7 @@ pub async fn of(
         .collect()
 }
 
-/// Like [`of`], with their values.
+/// Like [`list_secrets`], but decrypts the values.
 pub async fn values(
     tx: &mut Tx,
     keys: &Keys,
@@ -62,7 +63,8 @@ pub async fn set(
     Ok(())
 }
 
-/// Up to `limit` owners of a secret: channels before monitors, by name.
+/// Returns up to `limit` resources that use a secret: channels first, then monitors, each ordered
+/// by name.
 pub async fn owners(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -80,7 +82,7 @@ pub async fn owners(
     rows.iter().map(|row| Ok(from_row!(row => Owner { get: kind, id, name; }))).collect()
 }
 
-/// How many monitors and channels use a secret.
+/// Returns the number of monitors and channels that use a secret.
 pub async fn count(
     tx: &mut Tx,
     organisation: OrganisationId,

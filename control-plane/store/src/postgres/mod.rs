@@ -1,11 +1,11 @@
-//! PostgreSQL 15 and newer, the database that replicas share.
+//! The PostgreSQL backend (version 15 or later), which can be shared by replicas.
 //!
-//! Nothing here depends on session state, so a pooler in transaction mode works: statements run in
-//! explicit transactions and are not prepared by name. `servers` chooses the server and handles a
-//! failover.
+//! Statements run in explicit transactions and are never prepared by name. Nothing relies on
+//! session state, so transaction-mode connection poolers work. The `servers` module selects a
+//! server and handles failover.
 //!
-//! Both sides limit every transaction. The server ends one whose client is gone, which frees its
-//! locks. The client gives up a server that does not answer.
+//! Timeouts apply on both sides: the server aborts a transaction whose client has disappeared,
+//! releasing its locks, and the client abandons an unresponsive server.
 
 pub(super) mod migrations;
 mod results;
@@ -24,25 +24,29 @@ use sqlx::postgres::PgArguments;
 use sqlx::{Arguments, Executor, Postgres};
 use std::sync::Arc;
 
-/// The clock of the database, ms.
+/// SQL that returns the database time, in milliseconds since the Unix epoch.
 pub(super) const NOW: &str =
     "SELECT CAST(extract(epoch FROM clock_timestamp()) * 1000 AS BIGINT) AS now";
 
-/// `pg_dump` and `pg_restore` leave an empty `search_path` in the sessions of a pooler. This resets it for one
-/// transaction.
+/// SQL that resets an empty `search_path` for the current transaction. `pg_dump` and `pg_restore`
+/// can leave it empty in a pooler's sessions.
 macro_rules! find_tables {
     () => {
         r#"SELECT set_config('search_path', NULL, TRUE) WHERE current_setting('search_path') IN ('', '""')"#
     };
 }
 
-/// The first statement of a transaction on a connection that is not the store's own.
+/// SQL that resets an empty `search_path`. Run it first in any transaction on a connection that the
+/// store does not manage.
 pub const FIND_TABLES: &str = find_tables!();
 
-/// Limits for a client that is slow or gone. They are `LOCAL`, because a pooler reuses the session.
-/// The server ends a statement before the client gives up, and a wait for a lock even earlier.
-/// Compiling a statement about many monitors would take longer than running it. With the
-/// costs of a rotating disk, it would read the rows of all monitors.
+/// Builds a `BEGIN` statement with timeouts that guard against slow or disconnected clients.
+///
+/// Settings are `LOCAL` because a pooler reuses sessions. The lock timeout is shorter than the
+/// statement timeout, which is shorter than the client's own timeout.
+///
+/// JIT is disabled because compiling a large query takes longer than running it. `random_page_cost`
+/// is lowered because the default assumes spinning disks and leads to scans of all monitors.
 macro_rules! begin {
     ($mode:literal) => {
         concat!(
@@ -57,18 +61,18 @@ macro_rules! begin {
     };
 }
 
-/// An open server.
+/// A handle to a PostgreSQL database.
 #[derive(Debug, Clone)]
 pub(super) struct Database {
     servers: Arc<Servers>,
 }
 
-/// A transaction.
+/// An open PostgreSQL transaction.
 #[derive(Debug)]
 pub(super) struct Transaction {
     held: Held<Postgres>,
     servers: Arc<Servers>,
-    /// The number of its pool.
+    /// Identifies the pool that the connection came from.
     pool: u64,
 }
 
@@ -78,6 +82,7 @@ impl Database {
         let options = postgres_urls::servers(urls).map_err(StoreError::Open)?;
         let (servers, writable) = Servers::find(options).await?;
         migrations::run(&writable).await?;
+
         let database = Self { servers: Arc::new(servers) };
         let mut tx = database.read().await?;
         let is_whole = tx.fetch_all(UNFINISHED, Vec::new()).await?.is_empty();
@@ -97,6 +102,7 @@ impl Database {
         let begin = |pool: sqlx::PgPool| {
             limited(async move { Held::begin(pool.acquire().await?, statement).await })
         };
+
         let Current { mut pool, mut number, .. } = self.servers.current().await?;
         let mut begun = begin(pool).await;
         if begun.as_ref().is_err_and(search::is_refused_login) {
@@ -104,6 +110,7 @@ impl Database {
             Current { pool, number, .. } = self.servers.current().await?;
             begun = begin(pool).await;
         }
+
         match begun {
             Ok(held) => {
                 let servers = self.servers.clone();
@@ -137,16 +144,16 @@ impl Database {
     }
 }
 
-/// Gives up a server that does not answer. The operating system would wait for a quarter of an
-/// hour.
+/// Applies the client-side statement timeout. Without it, the OS would wait about 15 minutes for an
+/// unresponsive server.
 async fn limited<T>(work: impl Future<Output = Result<T, sqlx::Error>>) -> Result<T, sqlx::Error> {
     tokio::time::timeout(POSTGRES_STATEMENT, work)
         .await
         .unwrap_or_else(|_| Err(servers::no_answer(POSTGRES_STATEMENT)))
 }
 
-/// Whether the connection and its server work after an error: the server answered, and still
-/// accepts writes.
+/// Returns `true` if the connection is still usable after `error`, meaning that the server
+/// responded and still accepts writes.
 fn is_usable_after(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code());
     code.is_some_and(|code| {

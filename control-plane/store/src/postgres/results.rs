@@ -1,4 +1,4 @@
-//! Inserts results into PostgreSQL, with one array for each column.
+//! Bulk inserts results into PostgreSQL by binding one array per column.
 
 use super::{Transaction, limited};
 use crate::StoreError;
@@ -23,7 +23,7 @@ const SQL: &str = "WITH stored AS (
     SELECT agent, COUNT(*) FROM stored GROUP BY agent";
 
 impl Transaction {
-    /// Returns how many rows of each agent were new.
+    /// Inserts checks, skipping duplicates, and returns the number inserted per agent.
     pub(crate) async fn insert_checks(
         &mut self,
         checks: &[NewCheck<'_>],
@@ -41,6 +41,7 @@ fn bind(checks: &[NewCheck<'_>]) -> Result<PgArguments, sqlx::error::BoxDynError
     fn column<T>(checks: &[NewCheck<'_>], of: impl Fn(&NewCheck<'_>) -> T) -> Vec<T> {
         checks.iter().map(of).collect()
     }
+
     let mut a = PgArguments::default();
     a.add(column(checks, |check| check.series))?;
     a.add(column(checks, |check| check.row.due_us.as_micros()))?;

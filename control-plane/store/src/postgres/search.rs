@@ -1,4 +1,4 @@
-//! Finds the first server that accepts writes.
+//! Finds the first PostgreSQL server that accepts writes.
 
 use crate::limits::POSTGRES_CONNECT;
 use hyperverge_control_base::settings::postgres_tls;
@@ -7,25 +7,27 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 
 const TOO_MANY_CONNECTIONS: &str = "53300";
-/// `pg_hba.conf` has no line for the login, or the user is unknown.
+/// SQLSTATE returned when `pg_hba.conf` has no matching entry or the user is unknown.
 const NOT_ALLOWED: &str = "28000";
-/// That, a wrong password, or an unknown database.
+/// SQLSTATEs for a rejected login: invalid authorisation, wrong password or unknown database.
 const REFUSED_LOGIN: [&str; 3] = [NOT_ALLOWED, "28P01", "3D000"];
-/// PgBouncer has one code for all its errors, so their words tell a refused login.
+/// PgBouncer uses one SQLSTATE for all errors, so login failures must be recognised by their
+/// message.
 const POOLER: (&str, [&str; 3]) =
     ("08P01", ["authentication failed", "no such user", "no such database"]);
 
-/// No server accepts writes.
+/// The error returned when no server accepts writes.
 #[derive(Debug, thiserror::Error)]
 #[error("{why}")]
 pub struct NoServer {
-    /// The cause for each one.
+    /// Describes why each server was unusable.
     pub(super) why: String,
-    /// How many have refused the login.
+    /// Number of servers that rejected the login.
     pub(super) refusals: usize,
 }
 
-/// The first server that accepts writes, or the cause for each one.
+/// Returns the first server that accepts writes, or a message describing why each server was
+/// unusable.
 pub async fn writable(servers: &[PgConnectOptions]) -> Result<PgConnectOptions, NoServer> {
     let (mut causes, mut full, mut refusals) = (Vec::new(), None, 0);
     for server in servers {
@@ -41,7 +43,8 @@ pub async fn writable(servers: &[PgConnectOptions]) -> Result<PgConnectOptions, 
         };
         causes.push(format!("{}: {cause}", name(server)));
     }
-    // This server works, but has no free connection at the moment.
+
+    // Fall back to a server that is working but has temporarily run out of connections.
     full.ok_or_else(|| NoServer { why: causes.join("; "), refusals })
 }
 
@@ -55,7 +58,8 @@ fn has_code(error: &sqlx::Error, code: &str) -> bool {
     error.as_database_error().and_then(|error| error.code()).is_some_and(|it| it == code)
 }
 
-/// Returns the options with which it has logged in, if any work.
+/// Checks whether `server` accepts writes, retrying with the fallback TLS mode if authorisation
+/// fails. Also returns the options that were used.
 async fn ask(server: &PgConnectOptions) -> (PgConnectOptions, Result<bool, sqlx::Error>) {
     let first = accepts_writes(server).await;
     if first.as_ref().is_err_and(|error| has_code(error, NOT_ALLOWED))
@@ -71,7 +75,8 @@ async fn accepts_writes(server: &PgConnectOptions) -> Result<bool, sqlx::Error> 
     const SQL: &str =
         "SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'";
     let mut connection: PgConnection = server.connect().await?;
-    // Outside a transaction, a pooler may send the steps of a statement to different sessions.
+    // Use a transaction, because a pooler could otherwise prepare and execute the statement in
+    // different sessions.
     let mut tx = connection.begin().await?;
     let writable = sqlx::query_scalar(SQL).persistent(false).fetch_one(&mut *tx).await?;
     tx.commit().await?;
@@ -79,7 +84,7 @@ async fn accepts_writes(server: &PgConnectOptions) -> Result<bool, sqlx::Error> 
     Ok(writable)
 }
 
-/// The message of the system or the server, without the driver's text.
+/// Returns the OS or server error message without the driver's prefix.
 fn plain(error: &sqlx::Error) -> String {
     match error {
         sqlx::Error::Io(error) => error.to_string(),
@@ -88,7 +93,7 @@ fn plain(error: &sqlx::Error) -> String {
     }
 }
 
-/// The address of a server, without user and password.
+/// Returns a server's address, without credentials.
 pub(super) fn name(server: &PgConnectOptions) -> String {
     match server.get_socket() {
         Some(socket) => socket.display().to_string(),

@@ -1,10 +1,11 @@
-//! Chooses one of the PostgreSQL servers, and another one when it fails.
+//! Selects a PostgreSQL server and fails over when it becomes unusable.
 //!
-//! A pool belongs to one server. When a connection breaks or the server refuses writes, the pool
-//! becomes suspected. The next transaction then looks for the first server that accepts writes, and
-//! creates a new pool. This handles a failover, a restart and a changed DNS name. While no server
-//! works, callers learn at once which one fails and why. After a refused login, the
-//! configuration is read again, because the password may have been rotated.
+//! Each connection pool targets one server. A pool is marked as suspect when a connection breaks or
+//! the server rejects writes. The next transaction then finds the first writable server and creates
+//! a new pool, which handles failovers, restarts and DNS changes.
+//!
+//! While no server is usable, callers fail fast with the error from each server. If a login is
+//! rejected, the configuration is reloaded in case the password was rotated.
 
 use super::search::{NoServer, name, writable};
 use crate::StoreError;
@@ -22,7 +23,7 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::Instant;
 use tokio::sync::Mutex;
 
-/// Reads `database.url` from the configuration again. It may block.
+/// A callback that reloads `database.url` from the configuration. It may block.
 #[derive(Clone)]
 pub struct UrlSource(pub Arc<dyn Fn() -> Option<String> + Send + Sync>);
 
@@ -36,19 +37,21 @@ impl std::fmt::Debug for UrlSource {
 pub(super) struct Servers {
     options: RwLock<Vec<PgConnectOptions>>,
     pub(super) source: OnceLock<UrlSource>,
-    /// When `source` was last read.
+    /// When `url_source` was last called.
     read_at: Mutex<Option<Instant>>,
     current: RwLock<Current>,
-    /// The newest suspected pool.
+    /// Generation of the latest pool that was marked as suspect.
     suspected: AtomicU64,
-    /// When the last search for a server failed, and why. Locked during a search.
+    /// Time and error of the last failed server discovery. This lock is held while discovery runs.
     failed: Mutex<Option<(Instant, String)>>,
-    /// When the server last answered although no connection was free.
+    /// When the server was last confirmed to be reachable while the pool was exhausted.
     confirmed: Mutex<Option<Instant>>,
 }
 
-/// The pool in use. Pools have numbers, so that a late error of an old one does not affect the new
-/// one.
+/// The active connection pool.
+///
+/// Each pool has a generation number, so that a late error from an old pool cannot invalidate its
+/// replacement.
 #[derive(Debug, Clone)]
 pub(super) struct Current {
     pub(super) pool: PgPool,
@@ -66,6 +69,7 @@ impl Servers {
             false => StoreError::NoServer(why),
         };
         let server = writable(&options).await.map_err(failed)?;
+
         let current = Current { pool: pool(&server), number: 1, server: server.clone() };
         let servers = Self {
             options: RwLock::new(options),
@@ -83,28 +87,34 @@ impl Servers {
         self.options.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Takes the login that the configuration has now. Another database needs a restart.
+    /// Reloads credentials from the configuration, returning `Some` on success. Switching to a
+    /// different database requires a restart.
     async fn read_login(&self) -> Option<()> {
         let (UrlSource(source), mut read_at) =
             (self.source.get()?.clone(), self.read_at.lock().await);
         if read_at.is_some_and(|at| at.elapsed() < POSTGRES_LOGIN_READ) {
             return None;
         }
+
         let url = tokio::task::spawn_blocking(move || source()).await;
         *read_at = Some(clock::monotonic());
         let new = postgres_urls::servers(&url.ok()??).ok()?;
-        postgres_urls::are_same_databases(&new, &self.options()).then_some(())?;
+        if !postgres_urls::are_same_databases(&new, &self.options()) {
+            return None;
+        }
+
         info!("the database refuses the login, so it was read from the configuration again");
         *self.options.write().unwrap_or_else(PoisonError::into_inner) = new;
         Some(())
     }
 
-    /// The pool from which to take a connection.
+    /// Returns the active pool, first reconnecting if it is suspect.
     pub(super) async fn current(&self) -> Result<Current, StoreError> {
         let asked = clock::monotonic();
         if let Some(current) = self.trusted() {
             return Ok(current);
         }
+
         let mut failed = self.failed.lock().await;
         if let Some(current) = self.trusted() {
             return Ok(current);
@@ -114,6 +124,7 @@ impl Servers {
         {
             return Err(StoreError::NoServer(why.clone()));
         }
+
         let mut found = writable(&self.options()).await;
         if found.as_ref().is_err_and(|it| it.refusals > 0) && self.read_login().await.is_some() {
             found = writable(&self.options()).await;
@@ -130,19 +141,21 @@ impl Servers {
         }
     }
 
-    /// Marks pool `number` as suspected, because a connection broke or its server refuses writes.
+    /// Marks a pool as suspect after a connection breaks or its server rejects writes.
     pub(super) fn suspect(&self, number: u64) {
         self.suspected.fetch_max(number, Ordering::Relaxed);
     }
 
-    /// Checks that the server still answers, or returns the cause. Callers at the same time share
-    /// one check, because the server may lack connections.
+    /// Checks that the server is still reachable.
+    ///
+    /// Concurrent callers share one check, because the server may be short of connections.
     pub(super) async fn confirm(&self) -> Result<(), StoreError> {
         let asked = clock::monotonic();
         let mut confirmed = self.confirmed.lock().await;
         if confirmed.is_some_and(|at| at >= asked || at.elapsed() < POSTGRES_LOOK) {
             return Ok(());
         }
+
         let Current { number, server, .. } = self.read();
         if self.trusted().is_some()
             && let Err(NoServer { why, .. }) = writable(&[server]).await
@@ -150,11 +163,12 @@ impl Servers {
             self.suspect(number);
             return Err(StoreError::NoServer(why));
         }
+
         *confirmed = Some(clock::monotonic());
         Ok(())
     }
 
-    /// Closes every connection after its transaction.
+    /// Closes all connections once their transactions finish.
     pub(super) async fn close(&self) {
         end(self.read().pool).await;
     }
@@ -180,8 +194,8 @@ impl Servers {
     }
 }
 
-/// Closes a pool after its transactions. A server that is gone never confirms the end of a
-/// connection.
+/// Closes a pool once its transactions finish. A timeout is needed because an unreachable server
+/// never acknowledges the close.
 async fn end(pool: PgPool) {
     if tokio::time::timeout(POSTGRES_STATEMENT, pool.close()).await.is_err() {
         debug!("connections to the database were abandoned");
@@ -195,7 +209,8 @@ fn pool(server: &PgConnectOptions) -> PgPool {
         .test_before_acquire(false)
         .before_acquire(|connection, _| {
             Box::pin(async move {
-                // A server that is gone does not refuse the connection. It never answers.
+                // Ping with a timeout, because an unreachable server hangs rather than returning an
+                // error.
                 let pong = tokio::time::timeout(POSTGRES_CONNECT, connection.ping()).await;
                 pong.map_err(|_| no_answer(POSTGRES_CONNECT))?.map(|()| true)
             })
@@ -203,7 +218,7 @@ fn pool(server: &PgConnectOptions) -> PgPool {
         .connect_lazy_with(server.clone())
 }
 
-/// A statement or a connection that took too long.
+/// Creates the error for a statement or connection attempt that timed out.
 pub(super) fn no_answer(waited: std::time::Duration) -> sqlx::Error {
     let text = format!("no answer within {waited:?}");
     sqlx::Error::Io(std::io::Error::new(std::io::ErrorKind::TimedOut, text))

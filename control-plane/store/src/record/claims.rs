@@ -1,4 +1,6 @@
-//! Ends the claims on marks of one organisation. They are all of an upgrade, or none is.
+//! Completes an organisation's claimed history recalculations.
+//!
+//! Each call handles either upgrade marks or regular marks, never both.
 
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
@@ -8,8 +10,10 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// The monitors for which no new mark has come since the claim. Locks their marks until the commit.
-/// Skips a mark that another transaction renews, because waiting for it could deadlock.
+/// Returns the monitors that have not been marked again since they were claimed, and locks their
+/// marks.
+///
+/// Marks being updated by another transaction are skipped, because waiting for them could deadlock.
 pub async fn still_claimed(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -26,7 +30,8 @@ pub async fn still_claimed(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// Replaces each monitor's mark by what remains of it, with the time when that is due.
+/// Releases claimed marks. Each mark is replaced by the remaining work and its due time, or deleted
+/// if no work remains.
 pub async fn finish(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -40,6 +45,7 @@ pub async fn finish(
             due_at = l.due_at, is_claimed = FALSE
         FROM listed l WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id = l.id",
         hint "monitor_id IN (SELECT id FROM listed)");
+
     let (mut done, mut rows) = (Vec::new(), Vec::new());
     for (id, remainder) in remainders {
         match remainder {
@@ -50,6 +56,7 @@ pub async fn finish(
             })),
         }
     }
+
     tx.execute(delete, params![organisation_id, is_upgrade, done]).await?;
     tx.execute(update, params![organisation_id, is_upgrade, rows_text(rows.into_iter())])
         .await

@@ -1,4 +1,5 @@
-//! Reads how far records are complete (`hyperverge_control_core::uptime::RecordMark`).
+//! Determines how much of each monitor's verdict history is complete. See
+//! `hyperverge_control_core::uptime::RecordMark`.
 
 use crate::{StoreError, Tx, params, presence, states};
 use hyperverge_control_base::roles::Role;
@@ -8,11 +9,11 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::RecordMark;
 use std::collections::BTreeMap;
 
-/// A record that is behind by less than this is complete, ms. Agents send a batch at least every
-/// ten seconds.
+/// History that lags by less than this is treated as complete, because agents can take up to ten
+/// seconds between batches.
 const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
 
-/// The marks of those of these monitors whose record is not complete.
+/// Returns completeness information for each of the given monitors whose history is incomplete.
 pub async fn completeness(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -30,6 +31,7 @@ pub async fn completeness(
                 AND h.monitor_id = m.monitor_id AND +h.look_at BETWEEN 1 AND $2) AS overdue_at
         FROM monitor_states m WHERE m.organisation_id = $1 AND m.monitor_id ", uuids "$3", ") AS marks
         WHERE reported_through < $2 OR late_from IS NOT NULL OR overdue_at IS NOT NULL");
+
     let now = tx.now().await?;
     let (mut marks, mut late) = (BTreeMap::new(), BTreeMap::new());
     for row in
@@ -38,13 +40,14 @@ pub async fn completeness(
         let (id, overdue_at): (MonitorId, _) = (row.get("monitor_id")?, row.get("overdue_at")?);
         let through: Option<Timestamp> = row.get("reported_through")?;
         let reported_through = through.filter(|at| *at < now - LAG_MS);
-        // The verdicts of a job are not computed again.
+        // Skip monitors without agents, because heartbeat verdicts are never recalculated.
         late.extend(through.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)));
         marks.insert(id, RecordMark { reported_through, overdue_at, ..RecordMark::default() });
     }
     if marks.is_empty() {
         return Ok(marks);
     }
+
     let absences = match late.values().min() {
         Some(since) => presence::absences(tx, Role::Gateway, *since, now).await?,
         None => Vec::new(),
@@ -54,14 +57,16 @@ pub async fn completeness(
         let Some(mark) = marks.get_mut(&id) else { continue };
         mark.stale_after_ms = Thresholds::of(&spec).stale_after_ms;
         if let Some(from) = late.get(&id) {
-            // The record before `from` is computed. Its last result may be older, but is not known here.
+            // Clamp to `from`, because earlier history is already calculated. The last result may
+            // be older than `from`, but that isn't known here.
             mark.absences = absences.iter().map(|it| it.start.max(*from)..it.end).collect();
         }
     }
     Ok(marks)
 }
 
-/// Whether results from before `until` are still to come, or not in the records yet.
+/// Returns `true` if any results from before `until` have yet to arrive or to be applied to verdict
+/// history.
 pub async fn is_incomplete(
     tx: &mut Tx,
     organisation_id: OrganisationId,

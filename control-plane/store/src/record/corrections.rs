@@ -1,4 +1,4 @@
-//! Writes a computed record, and keeps what it corrected.
+//! Writes recalculated verdict history and logs the corrections made.
 
 use crate::history::Span;
 use crate::params;
@@ -10,7 +10,7 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::iter::repeat;
 
-/// Writes the record of each span. Lock the monitors' verdicts first.
+/// Replaces the verdict history in each span. The caller must have locked the monitors' states.
 pub async fn write(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -25,6 +25,7 @@ pub async fn write(
     if records.iter().all(|(_, rewrite)| rewrite.corrections.is_empty()) {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$3",
         [id uuid, from_at bigint, until_at bigint, before_verdict text, after_verdict text],
         "INSERT INTO corrections (organisation_id, monitor_id, corrected_at, from_at, until_at,
@@ -44,7 +45,8 @@ pub async fn write(
     tx.execute(sql, params![organisation_id, now, rows]).await.map(drop)
 }
 
-/// The newest correction of a monitor's verdict at the time `at`, and when it was made.
+/// Returns the latest correction to the monitor's verdict at time `at`, and when the correction was
+/// made.
 pub async fn correction_at(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -57,6 +59,7 @@ pub async fn correction_at(
     let Some(row) = tx.fetch_optional(SQL, params![organisation_id, monitor_id, at]).await? else {
         return Ok(None);
     };
+
     let correction = Correction {
         range: row.get("from_at")?..row.get("until_at")?,
         before: row.optional_word("before_verdict")?,

@@ -1,4 +1,4 @@
-//! Lets the notification of an incident's end wait until the record has its span.
+//! Defers recovery notifications until verdict history has established how long the outage lasted.
 
 use super::Claimed;
 use crate::history::listed_spans;
@@ -11,7 +11,7 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 const HOLD_REASON: &str = "late results may change when it ended";
-/// How long an end still waits when the next outage has begun, ms.
+/// Maximum further delay for a recovery notification once the monitor's next outage has started.
 const HURRIED_MS: TimeDelta = TimeDelta::from_secs(3);
 
 /// An incident that has just resolved.
@@ -19,12 +19,15 @@ const HURRIED_MS: TimeDelta = TimeDelta::from_secs(3);
 pub struct End {
     pub incident_id: IncidentId,
     pub monitor_id: MonitorId,
-    /// It waits even without late results.
+    /// Whether the recovery time is uncertain, in which case the notification is deferred even
+    /// without late results.
     pub is_uncertain: bool,
 }
 
-/// Delays the notifications of ends that are uncertain, or whose monitor has late results that are
-/// not in its record yet. Puts those records first.
+/// Defers recovery notifications where the recovery time is uncertain or late results are still
+/// unprocessed.
+///
+/// The affected monitors' histories are prioritised for recalculation.
 pub async fn hold_ends(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -34,16 +37,20 @@ pub async fn hold_ends(
     if ends.is_empty() {
         return Ok(());
     }
+
     let late = crate::among!(tx, "SELECT monitor_id FROM outdated_records
         WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
-    // The delay is added, so that an opening keeps its group wait after the release.
+    // Add the delay to the existing due time, so that an opening notification still has its
+    // grouping delay once released.
     let hold = crate::among!(tx, "UPDATE page_intents SET hold_reason = $4,
             due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
+
     let monitors: Vec<MonitorId> = ends.iter().map(|end| end.monitor_id).collect();
     let rows = tx.fetch_all(late, params![organisation_id, monitors]).await?;
     let late = rows.iter().map(|row| row.get::<MonitorId>("monitor_id"));
     let late = late.collect::<Result<BTreeSet<MonitorId>, _>>()?;
+
     let held = ends.iter().filter(|end| end.is_uncertain || late.contains(&end.monitor_id));
     let (held, monitors): (Vec<IncidentId>, _) =
         held.map(|end| (end.incident_id, end.monitor_id)).unzip();
@@ -64,7 +71,8 @@ async fn put_first(
     tx.execute(sql, params![organisation_id, monitor_ids]).await.map(drop)
 }
 
-/// Leaves the ends of these monitors only the time to read what is stored.
+/// Shortens the delay on the monitors' deferred recovery notifications, leaving just enough time to
+/// process stored results.
 pub async fn hurry_ends(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -86,16 +94,16 @@ pub async fn hurry_ends(
     Ok(())
 }
 
-/// The notification of an end that waits for a monitor's record.
+/// A recovery notification that is waiting for verdict history to be recalculated.
 #[derive(Debug, Clone, Copy)]
 pub struct WaitingEnd {
-    /// When the outage ended, as far as is known.
+    /// The current best estimate of when the outage ended.
     pub ended_at: Timestamp,
-    /// It cannot wait for agents any longer.
+    /// Whether the notification is due, so that recalculation can no longer wait for agents.
     pub is_due: bool,
 }
 
-/// The end that has waited longest for each of these records.
+/// Returns the longest-deferred recovery notification for each claimed monitor.
 pub async fn waiting_ends(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -110,6 +118,7 @@ pub async fn waiting_ends(
             AND p.organisation_id = $1 AND p.incident_id = i.id AND p.settled_at IS NULL
             AND p.hold_reason = $2
         GROUP BY l.monitor_id");
+
     let spans: Vec<_> = claimed.iter().map(|one| one.span(Timestamp::UNIX_EPOCH..now)).collect();
     let rows =
         tx.fetch_all(sql, params![organisation_id, HOLD_REASON, listed_spans(&spans)]).await?;
@@ -120,8 +129,11 @@ pub async fn waiting_ends(
     rows.iter().map(read).collect()
 }
 
-/// Ends the wait of [`hold_ends`] for incidents that ended within their monitor's record. `recorded`
-/// has the time up to which that is computed. Returns how many notifications waited.
+/// Releases notifications deferred by [`defer_recoveries`] once verdict history covers the
+/// recovery.
+///
+/// `calculated_until` gives the end of each monitor's calculated history. Returns the number of
+/// notifications released.
 pub async fn release_ends(
     tx: &mut Tx,
     organisation_id: OrganisationId,

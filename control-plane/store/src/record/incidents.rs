@@ -1,4 +1,4 @@
-//! Reads and corrects the incidents that follow a record.
+//! Loads incidents and corrects them to match recalculated verdict history.
 
 use super::Claimed;
 use crate::history::{Span, by_monitor, listed_spans};
@@ -11,10 +11,11 @@ use hyperverge_control_core::record::KnownIncident;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// How many incidents of one step are read. A step has fewer checks than they would need.
+/// Maximum number of incidents loaded per monitor in one recalculation step. A step has too few
+/// checks to reach this limit.
 const INCIDENTS: i64 = 10_000;
 
-/// The incidents that touch these spans, by monitor.
+/// Returns the incidents that overlap the given spans, keyed by monitor ID.
 pub async fn known_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -49,7 +50,7 @@ pub async fn known_incidents(
     by_monitor(&tx.fetch_all(sql, values).await?, read)
 }
 
-/// Gives an incident another span. Notifications that were made stay as they are.
+/// Updates an incident's start and recovery times. Existing notifications are not changed.
 pub async fn correct(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -65,6 +66,7 @@ pub async fn correct(
         SELECT organisation_id, id, last_event, $3, 'corrected', verdict, scope, $4,
             '{\"input\":{\"recorded\":true}}'
         FROM incidents WHERE organisation_id = $1 AND id = $2";
+
     let CorrectedSpan { started_at, recovered_at, summary, details, event } = span;
     let (events, details) = (i64::from(event.is_some()), json_text("details", details)?);
     let values = params![organisation_id, id, *started_at, *recovered_at, summary, events, details];
@@ -73,7 +75,7 @@ pub async fn correct(
     tx.execute(EVENT, params![organisation_id, id, now, event]).await.map(drop)
 }
 
-/// Stores when the outage of a monitor's open incident ended, unless it is down again.
+/// Records the recovery time for a monitor's open incident, unless the monitor is down again.
 pub async fn set_recovered(
     tx: &mut Tx,
     claimed: &Claimed,

@@ -1,4 +1,4 @@
-//! Reads the checks of monitors, and everything else that their records depend on.
+//! Loads checks and the other inputs needed to recalculate verdict history.
 
 use super::Claimed;
 use crate::history::{self, DATED_FROM_US, Span, by_monitor, listed_spans};
@@ -12,12 +12,15 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::wire::MissedReason;
 use std::collections::BTreeMap;
 
-/// How many checks of a region one step reads at most. It needs about a quarter of them.
+/// Maximum number of checks loaded per region in one recalculation step. A typical step needs about
+/// a quarter of this.
 const CHECKS: usize = 50_000;
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// Up to what time the online agents of each monitor have reported everything since its span began.
-/// That is the end of the span at most. Agents that were lost after `lost_after` count as online.
+/// Returns, for each span, the time up to which the monitor's online agents have reported all
+/// results, capped at the end of the span.
+///
+/// Agents that went offline after `offline_cutoff` are treated as online.
 pub async fn complete_through(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -30,6 +33,7 @@ pub async fn complete_through(
         WHERE a.organisation_id = $1 AND a.monitor_id = l.monitor_id AND g.id = a.agent_id
             AND g.state = 'enrolled' AND (g.lost_at IS NULL OR g.lost_at > $3)
             AND (a.ended_at IS NULL OR (+a.ended_at >= l.from_at AND g.complete_through < +a.ended_at))");
+
     let rows = tx.fetch_all(sql, params![organisation_id, listed_spans(spans), lost_after]).await?;
     let mut found = by_monitor(&rows, |row| row.get("through"))?;
     let earliest = |it: &Span| {
@@ -38,8 +42,8 @@ pub async fn complete_through(
     Ok(spans.iter().map(earliest).collect())
 }
 
-/// The beginning of the day of a monitor's oldest stored check, or of today. Results are deleted by
-/// whole days.
+/// Returns the start of the day containing the monitor's oldest stored check, or of today if it has
+/// no checks. Retention deletes whole days.
 pub async fn kept_from(
     tx: &mut Tx,
     claimed: &Claimed,
@@ -54,14 +58,16 @@ pub async fn kept_from(
             UNION ALL SELECT MIN(r.due_us) / 86400000000 FROM results r
                 WHERE r.organisation_id = $1 AND r.monitor_id = $2 AND r.due_us >= $3
         ) AS oldest";
+
     let values = params![claimed.organisation_id, claimed.monitor_id, DATED_FROM_US];
     let row = tx.fetch_optional(SQL, values).await?;
     let day: Option<i64> = row.map_or(Ok(None), |row| row.get("day"))?;
     Ok(Timestamp::UNIX_EPOCH + day.unwrap_or(now.div_euclid(DAY_MS)) * DAY_MS)
 }
 
-/// Everything that the record of each monitor's window depends on, except the revisions. Shortens
-/// a window that has too many checks.
+/// Loads all recalculation inputs except revisions for each monitor's window.
+///
+/// A window that contains too many checks is shortened in place.
 pub async fn inputs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -76,6 +82,7 @@ pub async fn inputs(
             until: read.end,
         });
     }
+
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
     let all = series::of_monitors(tx, organisation_id, monitor_ids).await?;
     let mut ranges = Vec::new();
@@ -86,6 +93,7 @@ pub async fn inputs(
         );
     }
     let checks = results::spans(tx, &ranges, Direction::OldestFirst, CHECKS).await?;
+
     let mut found = history::surroundings(tx, &spans).await?;
     let mut successes = successes(tx, organisation_id, &spans).await?;
     let mut checks = ranges.iter().map(|(series, _)| series).zip(checks).peekable();
@@ -107,7 +115,8 @@ pub async fn inputs(
     Ok(found)
 }
 
-/// The successes that agents only counted. They arrived after they were due.
+/// Loads the successful checks that agents reported only as counts because their spool was full.
+/// These always arrive after their due time.
 async fn successes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -123,6 +132,7 @@ async fn successes(
                 AND a.anchor_ms + s.first_slot * a.interval_ms <= l.until_at
                 AND a.anchor_ms + (s.last_slot + 1) * a.interval_ms >= l.from_at)
         ORDER BY s.first_slot LIMIT $4");
+
     let (reason, most) = (i64::from(i32::from(MissedReason::SpoolFull)), 4 * CHECKS as i64);
     let rows =
         tx.fetch_all(sql, params![organisation_id, listed_spans(spans), reason, most]).await?;

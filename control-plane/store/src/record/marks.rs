@@ -1,7 +1,7 @@
-//! Marks on monitors whose record must be computed again.
+//! Marks monitors whose verdict history needs recalculating.
 //!
-//! A task claims a mark, computes without a lock, and writes only if the mark is still claimed. A
-//! new mark resets the claim.
+//! A task claims a mark, recalculates without holding a lock, and writes the result only if the
+//! claim is still valid. Marking the monitor again invalidates the claim.
 
 use crate::history::Span;
 use crate::limits::RECORD_BACKLOG;
@@ -15,14 +15,16 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// How long a new mark waits, ms. Other regions usually follow within this time.
+/// Delay before a new mark is due. Other regions usually report the same change within this time.
 const WAIT_MS: TimeDelta = TimeDelta::from_secs(3);
-/// In a backlog, a monitor must not have changed for this long, ms. So one step covers all its regions.
+/// During a backlog, how long a monitor must be unchanged before recalculation, so that one step
+/// covers all of its regions.
 const SETTLED_MS: TimeDelta = TimeDelta::from_secs(15);
-/// A mark that is due further in the future comes from before the clock was set back, ms.
+/// Longest valid delay for a mark. A mark due later than this was written before the clock went
+/// backwards.
 const LONGEST_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
 
-/// A mark that a task works on.
+/// A mark that a task has claimed for recalculation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Claimed {
     pub organisation_id: OrganisationId,
@@ -31,23 +33,25 @@ pub struct Claimed {
 }
 
 impl Claimed {
-    /// A time of this monitor.
+    /// Returns a span covering `range` for the claimed monitor.
     pub fn span(&self, range: Range<Timestamp>) -> Span {
         let Self { organisation_id, monitor_id, .. } = *self;
         Span { organisation_id, monitor_id, from: range.start, until: range.end }
     }
 }
 
-/// Why records are outdated.
+/// The reason that verdict history is outdated.
 #[derive(Debug, Clone, Copy)]
 pub enum MarkReason<'a> {
-    /// States have changed. The marks of these monitors are not due before their times, unless results were late.
+    /// Evaluation changed the monitors' states. The map gives the earliest due time per monitor,
+    /// which is ignored if results were late.
     Evaluation(&'a BTreeMap<MonitorId, Timestamp>),
-    /// Results have arrived that are at least [`LATE_AFTER_MS`] old. So most batches of a backlog write nothing.
+    /// Results arrived at least [`LATE_AFTER_MS`] late. A recent mark already covers such results,
+    /// so most backlog batches need no write.
     Backlog,
 }
 
-/// Marks the records of these monitors as outdated until `now`.
+/// Marks the given monitors' verdict history as outdated up to `now`.
 pub async fn mark(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -58,6 +62,7 @@ pub async fn mark(
     if monitors.is_empty() {
         return Ok(());
     }
+
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, cause text, from_at bigint, due_at bigint],
         "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade, cause, from_at,
             until_at, marked_at, due_at, is_claimed)
@@ -70,6 +75,7 @@ pub async fn mark(
             until_at = excluded.until_at, is_claimed = FALSE
         WHERE o.is_claimed OR excluded.from_at < o.from_at OR o.until_at < $4
             OR (excluded.cause = 'late' AND o.cause <> 'late')");
+
     let (covered, waits) = match reason {
         MarkReason::Evaluation(waits) => (now, Some(waits)),
         MarkReason::Backlog => (now - LATE_AFTER_MS, None),
@@ -84,7 +90,7 @@ pub async fn mark(
     tx.execute(sql, values).await.map(drop)
 }
 
-/// Marks the records of all monitors, after no gateway was running since `from`.
+/// Marks every monitor's history as outdated after gateway downtime that started at `from`.
 pub async fn mark_all(tx: &mut Tx, from: Timestamp, now: Timestamp) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade,
             cause, from_at, until_at, marked_at, due_at, is_claimed)
@@ -109,14 +115,14 @@ macro_rules! due {
     };
 }
 
-/// Whether a mark is due, of an upgrade or of anything else.
+/// Returns `true` if any mark is due. `is_upgrade` selects between upgrade marks and regular marks.
 pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bool, StoreError> {
     let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, 1i64, SETTLED_MS, RECORD_BACKLOG];
     Ok(tx.fetch_optional(due!(""), values).await?.is_some())
 }
 
-/// Claims up to `most` due marks. Those come first that a notification may depend on, and then
-/// those that have been due longest.
+/// Claims up to `limit` due marks. Marks that may block a notification come first, followed by the
+/// most overdue.
 pub async fn claim(
     tx: &mut Tx,
     is_upgrade: bool,
@@ -126,10 +132,12 @@ pub async fn claim(
     let claim = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
         "UPDATE outdated_records SET is_claimed = TRUE WHERE is_upgrade = $2 AND NOT is_claimed
             AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM listed)");
+
     let sql = tx.for_update(due!(""), due!(" FOR UPDATE SKIP LOCKED"));
     let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, most, SETTLED_MS, RECORD_BACKLOG];
     let rows = tx.fetch_all(sql, values).await?;
     let claimed: Vec<Claimed> = rows.iter().map(read).collect::<Result<_, _>>()?;
+
     let keys = claimed.iter().map(|one| {
         let (organisation_id, monitor_id) =
             (listed_id(one.organisation_id), listed_id(one.monitor_id));

@@ -1,14 +1,15 @@
-//! What it takes to compute a monitor's record again (`hyperverge_control_core::record`).
+//! Storage operations for recalculating a monitor's verdict history with
+//! `hyperverge_control_core::record`.
 //!
-//! | file | has |
+//! | Module | Purpose |
 //! |---|---|
-//! | `marks` | which records are outdated |
-//! | `completeness` | how far readers may believe a record |
-//! | `inputs` | the checks and everything else that the record depends on |
-//! | `corrections` | writes a record, and keeps what changed for explanations |
-//! | `incidents` | the incidents that follow the record |
+//! | `marks` | Tracks which histories are outdated |
+//! | `completeness` | Determines how much of a history is reliable |
+//! | `inputs` | Loads checks and the other inputs to recalculation |
+//! | `corrections` | Writes history and logs the changes so that they can be explained |
+//! | `incidents` | Updates incidents to match the history |
 //!
-//! Lock a monitor's verdict ([`super::states::lock`]) before its mark.
+//! Always lock a monitor's state with [`super::states::lock`] before locking its mark.
 
 mod claims;
 mod completeness;

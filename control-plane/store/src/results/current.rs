@@ -1,4 +1,4 @@
-//! The newest result of each region.
+//! Loads the latest result from each of a monitor's regions.
 
 use crate::history::outcome;
 use crate::states::phases;
@@ -9,11 +9,11 @@ use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::outcome::{Outcome, Phases};
 use std::collections::BTreeMap;
 
-/// The newest result of a monitor in a region.
+/// A monitor's latest result in one region.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CurrentResult {
     pub region: String,
-    /// The agent that has the monitor at present. Its predecessor may have made the check.
+    /// The currently assigned agent. The check itself may have been run by a previous agent.
     pub assigned_agent: String,
     pub started_us: TimestampMicros,
     pub ended_us: TimestampMicros,
@@ -23,25 +23,26 @@ pub struct CurrentResult {
     pub address: Option<String>,
     pub status: Option<i64>,
     pub certificate_expires_s: Option<i64>,
-    /// Wire `Details`, encoded.
+    /// The wire-encoded `Details`.
     pub details: Option<Vec<u8>>,
 }
 
 impl CurrentResult {
-    /// The sum of its phases, if it succeeded.
+    /// Returns the total duration of the check's phases, or `None` if the check did not succeed.
     pub fn duration_us(&self) -> Option<Micros> {
         let duration = Micros::from_micros(self.phases.total().as_micros() as i64);
         matches!(self.outcome, Outcome::Ok | Outcome::Degraded).then_some(duration)
     }
 }
 
-/// The newest result of each region to which these monitors are assigned, by monitor and region.
+/// Returns the latest result from each assigned region, keyed by `(monitor ID, region ID)`.
 pub async fn current(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<(MonitorId, RegionId), CurrentResult>, StoreError> {
-    // Take the result that was due last. Of confirmation checks, that is the last one to start.
+    // Select the result with the latest due time. Among confirmation checks, the last to start
+    // wins.
     let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, g.name AS region,
             a.agent_id AS assigned_agent, c.reason,
             c.due_us + c.late_us AS started_us, c.due_us + c.late_us + c.total_us AS ended_us,

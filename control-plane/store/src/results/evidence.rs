@@ -1,4 +1,5 @@
-//! Finds the check that shows an incident's failure best, and a successful one to compare it with.
+//! Finds the check that best illustrates an incident's failure, and a successful check for
+//! comparison.
 
 use super::read::read;
 use super::span::{Selection, selected};
@@ -17,38 +18,44 @@ use std::cmp::Reverse;
 const LEAD_US: Micros = EVIDENCE_LEAD_MS.to_micros();
 const REACH_US: Micros = EVIDENCE_REACH_MS.to_micros();
 
-/// Two checks of an incident's monitor.
+/// A representative failed check for an incident, and a successful check to compare it with.
 #[derive(Debug)]
 pub struct Evidence {
     pub failed: StoredResult,
-    /// The next check of a region that was healthy, or else the last success before `failed`.
+    /// The next check from a healthy region, falling back to the last success before `failed`.
     pub healthy: Option<StoredResult>,
 }
 
-/// `None` if the incident is not about failed checks, or if they are deleted.
+/// Finds evidence for an incident. Returns `None` if it was not caused by failed checks, or if
+/// those checks have been deleted.
 pub async fn evidence(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident: &Incident,
 ) -> Result<Option<Evidence>, StoreError> {
-    let monitor_id = incident.monitor_id().filter(|_| incident.track != Track::Certificate);
-    let Some(monitor_id) = monitor_id else { return Ok(None) };
+    if incident.track == Track::Certificate {
+        return Ok(None);
+    }
+    let Some(monitor_id) = incident.monitor_id() else { return Ok(None) };
+
     let all = series::of_monitor(tx, organisation_id, monitor_id, None).await?;
     let ended_at = match incident.ended_at() {
         Some(at) => at,
         None => tx.now().await?,
     };
     let (start, end) = (incident.started_at.to_micros(), ended_at.to_micros());
+
     let mut failures = failures(tx, &all, incident.verdict, (start, end)).await?;
-    // The best comes last.
+    // Sort so that the most representative failure is last.
     failures.sort_by_key(|one| {
         let is_failure = one.outcome == i64::from(Outcome::Fail as i32);
         let is_within = one.started_us >= start;
         (one.reason == incident.cause, is_failure, one.has_answer(), is_within, Reverse(one.due_us))
     });
     let Some(failed) = failures.pop() else { return Ok(None) };
+
     let mut next = next_successes(tx, &all, &failed, end).await?;
-    // A region that fails later is the second choice.
+    // Prefer regions that stayed healthy over regions that failed later.
     next.sort_by_key(|one| {
         (failures.iter().all(|it| it.region != one.region), Reverse(one.due_us))
     });
@@ -59,7 +66,8 @@ pub async fn evidence(
     Ok(Some(Evidence { failed, healthy }))
 }
 
-/// The first and the last failures of each region. Packing keeps the answers of those.
+/// Returns each region's first and last failures, because compaction retains the responses for
+/// those checks.
 async fn failures(
     tx: &mut Tx,
     all: &[Series],
@@ -72,6 +80,7 @@ async fn failures(
         (start - LEAD_US..=end.min(start + REACH_US), Direction::OldestFirst),
         (start.max(end - REACH_US)..=end, Direction::NewestFirst),
     ];
+
     let mut found = Vec::new();
     for (range, direction) in ends {
         let selection = Selection { range, outcomes, direction, most: EVIDENCE_RESULTS };
@@ -80,7 +89,8 @@ async fn failures(
     Ok(found)
 }
 
-/// The next check of each other region after `failed`, if it succeeded before the incident's `end`.
+/// Returns the first check after `failed` from each other region, provided that it succeeded before
+/// `end`.
 async fn next_successes(
     tx: &mut Tx,
     all: &[Series],
@@ -94,7 +104,7 @@ async fn next_successes(
     Ok(found)
 }
 
-/// The last success before `failed`, of the same region if it has one.
+/// Returns the last success before `failed`, preferring the same region.
 async fn last_success(
     tx: &mut Tx,
     all: &[Series],

@@ -12,7 +12,7 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use uuid::Uuid;
 
-/// A row for the table `checks`. The databases bind its values in this order.
+/// A row to insert into the `checks` table. The backends bind its values in this order.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NewCheck<'a> {
     pub(crate) series: i64,
@@ -24,12 +24,13 @@ pub(crate) struct NewCheck<'a> {
     pub(crate) row: &'a NewResult,
 }
 
-/// Stores rows. Returns how many were new; the slots of the others already had a result.
+/// Inserts results and returns the number inserted. A result is skipped if its slot already has
+/// one.
 pub async fn insert(tx: &mut Tx, origin: &Origin, rows: &[NewResult]) -> Result<u64, StoreError> {
     Ok(insert_all(tx, &[(origin, rows)]).await?.iter().sum())
 }
 
-/// Stores the rows of different agents. Returns how many of each agent were new.
+/// Inserts batches from distinct agents, and returns the number of results inserted from each.
 pub async fn insert_all(
     tx: &mut Tx,
     batches: &[(&Origin, &[NewResult])],
@@ -42,12 +43,14 @@ pub async fn insert_all(
     if monitors.is_empty() {
         return Ok(vec![0; batches.len()]);
     }
+
     let ids = batches.iter().map(|(origin, _)| origin.agent_id.clone()).collect();
     let agents = agent_numbers(tx, ids).await?;
     let mut series = BTreeMap::new();
     for (place, monitor_ids) in monitors {
         series.insert(place, series::numbers(tx, place, monitor_ids).await?);
     }
+
     let (mut checks, mut unusual) = (Vec::new(), Vec::new());
     for (&(origin, rows), &agent) in batches.iter().zip(&agents) {
         let Some(series) = series.get(&place(origin)) else { continue };
@@ -70,6 +73,7 @@ pub async fn insert_all(
             });
         }
     }
+
     bands::mark(tx, unusual.into_iter().collect()).await?;
     let (mut stored, began) = (HashMap::new(), clock::monotonic());
     match &mut tx.kind {
@@ -81,11 +85,12 @@ pub async fn insert_all(
         }
         TxKind::Postgres(tx) => stored = tx.insert_checks(&checks).await?,
     }
+
     tx.measured("INSERT INTO checks", stored.values().sum(), began);
     Ok(agents.iter().map(|agent| stored.get(agent).copied().unwrap_or(0)).collect())
 }
 
-/// The numbers by which rows refer to these agents, in their order.
+/// Maps agent IDs to the numeric IDs used in the `checks` table, preserving their order.
 async fn agent_numbers(tx: &mut Tx, ids: Vec<String>) -> Result<Vec<i64>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, number FROM agents WHERE id ", texts "$1", "");
     let mut numbers: HashMap<String, i64> = HashMap::new();
@@ -95,12 +100,14 @@ async fn agent_numbers(tx: &mut Tx, ids: Vec<String>) -> Result<Vec<i64>, StoreE
     ids.iter().map(|id| numbers.get(id).copied().ok_or(StoreError::Conflict)).collect()
 }
 
-/// The index of checks without a date. Each boot has its own, because all of them count from 0.
+/// Returns the negative `burst_index` used for checks without an absolute timestamp.
+///
+/// Each boot needs a distinct index, because its times restart from 0.
 pub(super) fn undated_index(boot: Uuid) -> i64 {
     -1 - (boot.as_u64_pair().1 >> 1).cast_signed()
 }
 
-/// Stores ranges of missed slots. A known one stays unchanged.
+/// Inserts ranges of missed slots, ignoring any that are already stored.
 pub async fn insert_missed(
     tx: &mut Tx,
     origin: &Origin,
@@ -109,7 +116,8 @@ pub async fn insert_missed(
     if ranges.is_empty() {
         return Ok(());
     }
-    // Without `WHERE`, SQLite would read `ON` as part of a join.
+
+    // `WHERE TRUE` stops SQLite from parsing `ON CONFLICT` as a join constraint.
     let sql = crate::listed!(tx, "$1", [monitor_id uuid, revision bigint, first_slot bigint,
             last_slot bigint, reason bigint],
         "INSERT INTO missed_slots (monitor_id, revision, first_slot, last_slot, reason,
@@ -121,6 +129,7 @@ pub async fn insert_missed(
             "first_slot": range.first_slot, "last_slot": range.last_slot, "reason": range.reason,
         })
     }));
+
     let Origin { organisation_id, region_id, agent_id, received_at, .. } = origin;
     let values = params![rows, *organisation_id, *region_id, agent_id, *received_at];
     tx.execute(sql, values).await.map(drop)

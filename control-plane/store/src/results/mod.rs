@@ -1,17 +1,17 @@
-//! Step 4: results, one for each check, and missed slots.
+//! Storage for check results and missed slots (step 4 of the pipeline).
 //!
-//! | table | has |
+//! | Table | Contents |
 //! |---|---|
-//! | `checks` | recent results, and always the newest of each series |
-//! | `segments` | older results, packed by day (`../segments.rs`) |
-//! | `results` | what an older version stored, until it is converted (`old.rs`) |
+//! | `checks` | Recent results, always including the latest of each series |
+//! | `segments` | Older results, packed by day (see `../segments.rs`) |
+//! | `results` | Results from older releases, awaiting migration (see `legacy.rs`) |
 //!
-//! To read a time range, use [`mod@span`], which reads all three. If you need only the newest results,
-//! read `checks`.
+//! To read a time range, use [`mod@span`], which covers all three tables. Query `checks` directly
+//! only for the latest results.
 //!
-//! The key is the time when the slot was due, so the first commit wins, and a second copy is a
-//! duplicate. Thousands of rows arrive together, so each database has its own insert
-//! (`sqlite/results.rs`, `postgres/results.rs`).
+//! Results are keyed by their slot's due time, so the first commit wins and later copies are
+//! treated as duplicates. Rows arrive in thousands, so each backend has its own bulk insert
+//! (`sqlite/results.rs` and `postgres/results.rs`).
 
 mod current;
 mod evidence;
@@ -44,8 +44,10 @@ pub use span::{Direction, count, latest, span};
 pub use spans::{SeriesRange, spans};
 pub use timings::{timings, timings_from};
 
-/// Where a batch came from. Everything but `complete_through` is verified, and not taken from the
-/// batch.
+/// The source of a result batch.
+///
+/// Only `complete_through` is taken from the batch itself. The other fields are verified by the
+/// control plane.
 #[derive(Debug, Clone)]
 pub struct Origin {
     pub organisation_id: OrganisationId,
@@ -53,6 +55,6 @@ pub struct Origin {
     pub agent_id: String,
     pub undated: bool,
     pub received_at: Timestamp,
-    /// The agent had reported everything up to this time, if the batch says so.
+    /// The time up to which the agent has reported all results, if the batch specifies it.
     pub complete_through: Option<Timestamp>,
 }

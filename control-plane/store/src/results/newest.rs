@@ -1,4 +1,4 @@
-//! Reads the newest results from before a batch.
+//! Loads the latest results that were stored before an incoming batch.
 
 use crate::params;
 use crate::{StoreError, Tx};
@@ -7,16 +7,18 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::TimestampMicros;
 use std::collections::BTreeMap;
 
-/// The newest slot with a regular check, and when the newest check of any kind started. By monitor
-/// and revision, for the present revisions in this region. They show whether a failure arrived in
-/// order.
+/// Returns the latest scheduled slot and the latest check start time for each monitor's current
+/// revision in a region.
+///
+/// These are used to detect failures that arrive out of order. The map is keyed by
+/// `(monitor ID, revision)`.
 pub async fn newest(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<(MonitorId, i64), Newest>, StoreError> {
-    // If there are only confirmation checks, read those.
+    // `COALESCE` falls back to confirmation checks if there is no scheduled check yet.
     let sql = crate::among!(tx, "SELECT s.monitor_id, c.revision, c.slot, c.burst_index,
             c.due_us + c.late_us AS started_us
         FROM series s JOIN assignments a
@@ -29,10 +31,12 @@ pub async fn newest(
         WHERE s.organisation_id = $1 AND s.region_id = $2 AND a.ended_at IS NULL
             AND c.burst_index >= 0 AND s.monitor_id ", uuids "$3", "");
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
+
     let mut found: BTreeMap<(MonitorId, i64), Newest> = BTreeMap::new();
     for row in &rows {
         let of_confirmation = row.get::<i64>("burst_index")? > 0;
-        // The slot of a confirmation check may still get its regular check.
+        // Use the previous slot for a confirmation check, because its own slot's scheduled check
+        // may still arrive.
         let slot = row.get::<i64>("slot")? - i64::from(of_confirmation);
         let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);

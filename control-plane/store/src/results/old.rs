@@ -1,4 +1,5 @@
-//! The table `results`, which has the results of older versions until they are converted.
+//! Reads the legacy `results` table, which holds results from older releases until they are
+//! migrated.
 
 use super::Direction;
 use super::insert::undated_index;
@@ -26,7 +27,7 @@ macro_rules! select {
     };
 }
 
-/// The first `most` results of a series that were due in `range` (µs).
+/// Returns up to `limit` legacy results that were due in `range`, given in microseconds.
 pub(crate) async fn old(
     tx: &mut Tx,
     series: &Series,
@@ -37,7 +38,7 @@ pub(crate) async fn old(
     selected_old(tx, series, &Selection::all(range.clone(), direction, most)).await
 }
 
-/// Like [`old`], for some outcomes.
+/// Like [`load_range`], but also filters by outcome.
 pub(super) async fn selected_old(
     tx: &mut Tx,
     series: &Series,
@@ -54,6 +55,7 @@ pub(super) async fn selected_old(
             ORDER BY r.due_us DESC LIMIT $6"
         ),
     };
+
     let most = i64::try_from(most).unwrap_or(i64::MAX);
     let values = params![
         series.organisation_id,
@@ -67,7 +69,7 @@ pub(super) async fn selected_old(
     tx.fetch_all(sql, values).await?.iter().map(check).collect()
 }
 
-/// Organisation, monitor and region of the first result that is left.
+/// Returns the organisation, monitor and region IDs of the next series that has unmigrated results.
 pub(crate) async fn next(
     tx: &mut Tx,
 ) -> Result<Option<(OrganisationId, MonitorId, RegionId)>, StoreError> {
@@ -78,7 +80,7 @@ pub(crate) async fn next(
         .transpose()
 }
 
-/// The first `most` results of a series in the order of revisions and slots.
+/// Returns a series' first `limit` legacy results, ordered by revision and slot.
 pub(crate) async fn first(
     tx: &mut Tx,
     (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),
@@ -89,7 +91,8 @@ pub(crate) async fn first(
     tx.fetch_all(sql, values).await?.iter().map(check).collect()
 }
 
-/// Deletes the results of a series up to a slot of a revision. Returns how many there were.
+/// Deletes a series' legacy results up to and including the given revision and slot. Returns the
+/// number deleted.
 pub(crate) async fn remove(
     tx: &mut Tx,
     (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),
@@ -101,7 +104,8 @@ pub(crate) async fn remove(
     tx.execute(SQL, values).await
 }
 
-/// The times in which a monitor had results, without gaps longer than `gap_ms`.
+/// Returns the periods covered by a monitor's legacy results, split wherever a gap exceeds the
+/// given maximum.
 pub async fn watched(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -115,6 +119,7 @@ pub async fn watched(
             WHERE organisation_id = $1 AND monitor_id = $2 AND due_us >= $3) AS times
         WHERE earlier IS NULL OR due_us IS NULL OR due_us - earlier > $4
         ORDER BY COALESCE(due_us, earlier + 1)";
+
     let values = params![organisation_id, monitor_id, DATED_FROM_US, gap_ms.to_micros()];
     let mut watched: Vec<Range<Timestamp>> = Vec::new();
     for row in &tx.fetch_all(SQL, values).await? {

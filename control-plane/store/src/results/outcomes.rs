@@ -1,21 +1,21 @@
-//! A set of outcomes, by which results are filtered.
+//! A set of check outcomes for filtering results.
 
 use hyperverge_protocol::wire::Outcome;
 
-/// One bit for each wire `Outcome`.
+/// A bit set with one bit for each wire `Outcome`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outcomes(pub(super) i64);
 
 impl Outcomes {
-    /// Every outcome.
+    /// The set that contains every outcome.
     pub const ALL: Self = Self(-1);
 
-    /// Only these outcomes.
+    /// Creates a set containing the given outcomes.
     pub fn of(outcomes: impl IntoIterator<Item = Outcome>) -> Self {
         Self(outcomes.into_iter().fold(0, |bits, outcome| bits | (1 << i32::from(outcome))))
     }
 
-    /// Whether the set has the outcome with this stored number.
+    /// Returns `true` if the set contains the outcome with this numeric code.
     pub(super) fn has(self, stored: i64) -> bool {
         (self.0 >> stored.clamp(0, 63)) & 1 == 1
     }

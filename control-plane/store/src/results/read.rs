@@ -1,4 +1,4 @@
-//! Pages of a monitor's results.
+//! Paginated queries over a monitor's results.
 
 use super::span::{Selection, selected};
 use super::{Direction, Outcomes};
@@ -15,7 +15,7 @@ use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// More results than may be due at the same time in a region.
+/// Upper bound on the number of results in one region that can share a due time.
 const SAME_TIME: usize = 16;
 
 /// A stored result.
@@ -29,7 +29,7 @@ pub struct StoredResult {
     pub due_us: TimestampMicros,
     pub started_us: TimestampMicros,
     pub ended_us: TimestampMicros,
-    /// Wire `Outcome`.
+    /// The numeric value of the wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
     pub message: Option<String>,
@@ -40,22 +40,23 @@ pub struct StoredResult {
     pub sample: Option<Vec<u8>>,
     pub redirects: i64,
     pub body_bytes: i64,
-    /// Wire `Details`, encoded.
+    /// The wire-encoded `Details`.
     pub details: Option<Vec<u8>>,
-    /// Times count from a boot of the agent's host that never had a connection.
+    /// Whether times are relative to the host's boot, because the agent never connected during that
+    /// boot.
     pub undated: bool,
     pub position: Position,
 }
 
 impl StoredResult {
-    /// Whether it has the headers or the beginning of an answer.
+    /// Returns `true` if the result includes response headers or a body sample.
     pub(super) fn has_answer(&self) -> bool {
         let details = self.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
         self.sample.is_some() || details.is_some_and(|details| !details.headers.is_empty())
     }
 }
 
-/// The position of a result in a monitor's history, newest first.
+/// A pagination cursor that identifies a result. Pages are returned in descending cursor order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     pub due_us: TimestampMicros,
@@ -65,7 +66,7 @@ pub struct Position {
 }
 
 impl Position {
-    /// The position before which all results come that were due at `due_us` or earlier.
+    /// Returns a position that sorts after every result due at or before `due_us`.
     pub(super) fn after_all_at(due_us: TimestampMicros) -> Self {
         Self {
             due_us,
@@ -76,7 +77,7 @@ impl Position {
     }
 }
 
-/// Which results of a monitor to read.
+/// Criteria for selecting a monitor's results.
 #[derive(Debug, Clone)]
 pub struct Filter<'a> {
     pub region: Option<&'a str>,
@@ -84,8 +85,8 @@ pub struct Filter<'a> {
     pub due_us: RangeInclusive<TimestampMicros>,
 }
 
-/// A page of a monitor's results before `before`, the newest first. `region` limits it to one
-/// region.
+/// Returns a page of a monitor's results older than `before`, most recent first, optionally limited
+/// to one region.
 pub async fn page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -100,7 +101,7 @@ pub async fn page(
     filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
 }
 
-/// Like [`page`]. The range of `filter` must end at `before` at the latest.
+/// Like [`list_page`], but with a filter. The filter's time range must not extend past `before`.
 pub(super) async fn filtered_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -113,16 +114,18 @@ pub(super) async fn filtered_page(
         range: filter.due_us.clone(),
         outcomes: filter.outcomes,
         direction: Direction::NewestFirst,
-        // The first results may be due at the same time as the last one of the previous page, which
-        // may have them.
+        // Fetch extra rows, because results that share the cursor's due time may already have been
+        // returned on the previous page.
         most: limit + SAME_TIME,
     };
+
     let mut found = Vec::new();
     for series in series::of_monitor(tx, organisation_id, monitor_id, filter.region).await? {
         let checks = selected(tx, &series, &selection).await?;
         let results = checks.into_iter().map(|check| read(&series, check));
         found.extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
     }
+
     found.sort_by_key(|result| Reverse(result.position));
     found.truncate(limit);
     Ok(found)
@@ -134,7 +137,7 @@ pub(super) fn read(series: &Series, check: StoredCheck) -> StoredResult {
     StoredResult { undated, ..seen(region, check.agent_id, check.row) }
 }
 
-/// Converts a check that an agent made in the region.
+/// Builds a `StoredResult` from a check that an agent ran in the given region.
 pub fn seen(
     (region_id, region): (RegionId, String),
     agent_id: String,

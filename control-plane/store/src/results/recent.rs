@@ -1,4 +1,4 @@
-//! Reads rows of the table `checks`.
+//! Reads uncompacted results from the `checks` table.
 
 use super::span::Selection;
 use super::spans::{SeriesRange, listed_ranges};
@@ -15,7 +15,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// A row, with its columns in the order of the query.
+/// A row of the `checks` table. The field order must match the query's column order.
 #[derive(Deserialize)]
 struct CheckRow {
     series: i64,
@@ -41,7 +41,7 @@ struct CheckRow {
     redirects: Option<i64>,
     certificate_expires_s: Option<i64>,
     agent_id: String,
-    /// This and the following columns are hexadecimal digits, and empty if the column is null.
+    /// This field and those below are hex-encoded, with `NULL` read as an empty string.
     details: Option<String>,
     sample: Option<String>,
     burst_id: Option<String>,
@@ -76,12 +76,14 @@ macro_rules! select {
     };
 }
 
-/// All rows of these ranges, by series. The caller must know that they are few.
+/// Returns all uncompacted checks in the given ranges, keyed by series ID.
+///
+/// There is no row limit, so the caller must ensure that the ranges are small.
 pub(super) async fn all_recent(
     tx: &mut Tx,
     ranges: &[SeriesRange<'_>],
 ) -> Result<BTreeMap<i64, Vec<StoredCheck>>, StoreError> {
-    // OFFSET keeps PostgreSQL from joining the whole table.
+    // `OFFSET 0` stops PostgreSQL from flattening the subquery and joining the whole table.
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!(tx, "SELECT k.* FROM json_each($1) l CROSS JOIN checks k
             WHERE k.series = l.value ->> 'series'
@@ -91,6 +93,7 @@ pub(super) async fn all_recent(
             LATERAL (SELECT * FROM checks
                 WHERE series = l.series AND due_us BETWEEN l.from_us AND l.until_us OFFSET 0) k"),
     };
+
     let monitors: BTreeMap<_, _> = ranges.iter().map(|(it, _)| (it.id, it.monitor_id)).collect();
     let mut found: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
     for row in gather::<CheckRow>(tx, sql, params![listed_ranges(ranges)]).await? {
@@ -100,7 +103,8 @@ pub(super) async fn all_recent(
     Ok(found)
 }
 
-/// The first `most` rows of a series that were due in `range` (µs), in the order of their keys.
+/// Returns up to `limit` uncompacted checks, sorted by key, that were due in `range`, given in
+/// microseconds.
 pub(crate) async fn recent(
     tx: &mut Tx,
     series: &Series,
@@ -111,7 +115,7 @@ pub(crate) async fn recent(
     selected_recent(tx, series, &Selection::all(range.clone(), direction, most)).await
 }
 
-/// Like [`recent`], for some outcomes.
+/// Like [`load_recent`], but also filters by outcome.
 pub(super) async fn selected_recent(
     tx: &mut Tx,
     series: &Series,
@@ -120,7 +124,9 @@ pub(super) async fn selected_recent(
     let Selection { ref range, outcomes, direction, most } = *selection;
     let most = i64::try_from(most).unwrap_or(i64::MAX);
     let (start, end) = (*range.start(), *range.end());
-    // The usual query has no condition on the outcome, which would make PostgreSQL sort the range.
+
+    // Omit the outcome condition when it isn't needed, because it makes PostgreSQL sort the whole
+    // range.
     let rows: Vec<CheckRow> = if outcomes == Outcomes::ALL {
         let sql = select!(tx, direction, "");
         gather(tx, sql, params![series.id, start, end, most]).await?
@@ -128,6 +134,7 @@ pub(super) async fn selected_recent(
         let sql = select!(tx, direction, "AND (($5 >> CAST(outcome AS INTEGER)) & 1) = 1");
         gather(tx, sql, params![series.id, start, end, most, outcomes.0]).await?
     };
+
     let checks = rows.into_iter().map(|row| row.check(series.monitor_id));
     let mut checks: Vec<StoredCheck> = checks.collect::<Result<_, _>>()?;
     checks.sort_by_key(StoredCheck::key);
@@ -176,7 +183,8 @@ impl CheckRow {
     }
 }
 
-/// Neither column ever has empty bytes, so empty digits mean null.
+/// Decodes a hex-encoded column. An empty string means `NULL`, because these columns never store
+/// empty values.
 fn bytes(column: &'static str, digits: Option<String>) -> Result<Option<Vec<u8>>, StoreError> {
     let digits = digits.filter(|digits| !digits.is_empty());
     digits.map(|digits| hex::decode(digits).map_err(|error| unreadable(column, error))).transpose()

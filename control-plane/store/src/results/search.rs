@@ -1,7 +1,7 @@
-//! Searches a monitor's results by outcome and time, with a limit on the work of one request.
+//! Searches a monitor's results by outcome and time, with bounded work per request.
 //!
-//! Packed days have no index of outcomes, so a search unpacks them. It stops at a time that the
-//! numbers of stored checks give, and the next request continues there.
+//! Segments have no outcome index, so they must be unpacked and scanned. Each request stops at a
+//! cutoff derived from the stored check counts, and the next request resumes from there.
 
 use super::read::{Filter, filtered_page};
 use super::{Outcomes, Position, StoredResult};
@@ -14,16 +14,16 @@ use hyperverge_control_core::series::{DAY_US, day_of};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use std::ops::RangeInclusive;
 
-/// A page of a search.
+/// A page of search results.
 #[derive(Debug)]
 pub struct Found {
-    /// The newest first. There may be none, although older results match.
+    /// Matching results, most recent first. This can be empty even if later pages contain matches.
     pub results: Vec<StoredResult>,
-    /// The `before` of the next page. `None` if everything has been searched.
+    /// The cursor for the next page, or `None` if the search is complete.
     pub next: Option<Position>,
 }
 
-/// At most `limit` results before `before` that match `filter`.
+/// Returns up to `limit` results that match `filter` and are older than `before`.
 pub async fn search(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -35,6 +35,7 @@ pub async fn search(
     let newest =
         before.map_or(TimestampMicros::MAX, |before| before.due_us).min(*filter.due_us.end());
     filter.due_us = *filter.due_us.start()..=newest;
+
     let mut stop = None;
     if filter.outcomes != Outcomes::ALL {
         let all = series::of_monitor(tx, organisation_id, monitor_id, filter.region).await?;
@@ -42,6 +43,7 @@ pub async fn search(
         stop = packed.max(recent_stop(tx, &all, &filter.due_us).await?);
     }
     filter.due_us = stop.unwrap_or(*filter.due_us.start())..=newest;
+
     let mut results =
         filtered_page(tx, organisation_id, monitor_id, &filter, before, limit + 1).await?;
     let has_more = results.len() > limit;
@@ -53,8 +55,10 @@ pub async fn search(
     Ok(Found { results, next })
 }
 
-/// The start of the oldest packed day to search, if `range` has older ones. One day is always
-/// searched.
+/// Returns the start of the oldest segment that this request should scan, or `None` if it can scan
+/// all of `range`.
+///
+/// At least one day is always scanned.
 async fn packed_stop(
     tx: &mut Tx,
     all: &[Series],
@@ -62,6 +66,7 @@ async fn packed_stop(
 ) -> Result<Option<TimestampMicros>, StoreError> {
     const SQL: &str = "SELECT day, checks FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day DESC LIMIT $4";
+
     let (first, last) = (day_of(*range.start()), day_of(*range.end()));
     let mut days: Vec<(i64, i64)> = Vec::new();
     for series in all {
@@ -70,6 +75,7 @@ async fn packed_stop(
         }
     }
     days.sort_unstable_by_key(|(day, _)| std::cmp::Reverse(*day));
+
     let (mut searched_days, mut searched_results) = (0, 0);
     for pair in days.windows(2) {
         let ((day, checks), (older, _)) = (pair[0], pair[1]);
@@ -82,7 +88,8 @@ async fn packed_stop(
     Ok(None)
 }
 
-/// The same for rows, of which there are many if packing is behind.
+/// Returns the oldest due time that this request should scan in the `checks` table, which can be
+/// large if compaction is behind.
 async fn recent_stop(
     tx: &mut Tx,
     all: &[Series],

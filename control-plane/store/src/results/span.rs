@@ -1,4 +1,4 @@
-//! Reads all results of a time range, in whichever table they are.
+//! Reads the results in a time range from all result tables.
 
 use super::Outcomes;
 use super::old::selected_old;
@@ -11,14 +11,15 @@ use hyperverge_control_core::series::{StoredCheck, day_of};
 use hyperverge_control_core::time::TimestampMicros;
 use std::ops::RangeInclusive;
 
-/// From which end to read results.
+/// The order in which results are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
     OldestFirst,
     NewestFirst,
 }
 
-/// The first `most` results with these outcomes that were due in `range` (µs).
+/// Selects up to `limit` results with the given outcomes and a due time in `range`, in
+/// microseconds.
 #[derive(Debug)]
 pub(super) struct Selection {
     pub(super) range: RangeInclusive<TimestampMicros>,
@@ -28,7 +29,7 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Results with any outcome.
+    /// Creates a selection that matches every outcome.
     pub(super) fn all(
         range: RangeInclusive<TimestampMicros>,
         direction: Direction,
@@ -37,10 +38,11 @@ impl Selection {
         Self { range, outcomes: Outcomes::ALL, direction, most }
     }
 
-    /// Merges the checks of several tables. Packed ones must come first.
+    /// Sorts, deduplicates and truncates checks read from several tables. Checks from segments must
+    /// come first in the input.
     pub(super) fn first_of(&self, mut found: Vec<StoredCheck>) -> Vec<StoredCheck> {
-        // A packed check may have arrived again as a row. The packed one counts, until its day is
-        // packed again.
+        // A compacted check may have been received again as a row. The stable sort keeps the
+        // compacted copy, which takes precedence until its day is compacted again.
         found.sort_by_key(StoredCheck::key);
         found.dedup_by_key(|check| check.key());
         if self.direction == Direction::NewestFirst {
@@ -51,7 +53,7 @@ impl Selection {
     }
 }
 
-/// The first `most` results of a series that were due in `range` (µs).
+/// Returns up to `limit` of a series' results that were due in `range`, given in microseconds.
 pub async fn span(
     tx: &mut Tx,
     series: &Series,
@@ -62,8 +64,9 @@ pub async fn span(
     selected(tx, series, &Selection::all(range, direction, most)).await
 }
 
-/// The newest `most` dated results of a series, the newest first.
-/// It unpacks no day if there are enough rows.
+/// Returns a series' latest `limit` timestamped results, most recent first.
+///
+/// Segments are only unpacked if there are too few uncompacted rows.
 pub async fn latest(
     tx: &mut Tx,
     series: &Series,
@@ -82,7 +85,9 @@ pub async fn latest(
     Ok(selection.first_of(found))
 }
 
-/// Like [`span`]. With a rare outcome it reads the whole range, so the caller must limit that.
+/// Like [`load_range`], but also filters by outcome.
+///
+/// Searching for a rare outcome scans the entire range, so the caller must keep the range bounded.
 pub(super) async fn selected(
     tx: &mut Tx,
     series: &Series,
@@ -101,12 +106,14 @@ pub(super) async fn packed(
 ) -> Result<Vec<StoredCheck>, StoreError> {
     let Selection { ref range, outcomes, direction, most } = *selection;
     let (mut first, mut last) = (day_of(*range.start()), day_of(*range.end()));
+
     let mut found = Vec::new();
     while found.len() < most && first <= last {
         let Some((day, content)) = segments::next(tx, series.id, first..=last, direction).await?
         else {
             break;
         };
+
         let room = most - found.len();
         let stored = |check| content.stored(check, series.monitor_id);
         let within = content.checks().iter().filter(|check| range.contains(&check.due_us));
@@ -125,7 +132,7 @@ pub(super) async fn packed(
     Ok(found)
 }
 
-/// How many results of a monitor were due in `range` (µs).
+/// Counts a monitor's results that were due in `range`, given in microseconds.
 pub async fn count(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -140,13 +147,14 @@ pub async fn count(
         + (SELECT CAST(COALESCE(SUM(d.checks), 0) AS BIGINT) FROM series s
                 JOIN segments d ON d.series = s.id AND d.day > $5 AND d.day < $6
             WHERE s.organisation_id = $1 AND s.monitor_id = $2) AS n";
+
     let (start, end) = (*range.start(), *range.end());
     let (first, last) = (day_of(start), day_of(end));
     let values = params![organisation_id, monitor_id, start, end, first, last];
     let row = tx.fetch_optional(SQL, values).await?;
     let mut count: i64 = row.map_or(Ok(0), |row| row.get("n"))?;
-    // Count the first and the last day by their checks, because the range may contain only a part
-    // of them.
+
+    // The range may cover only part of the first and last days, so count their checks individually.
     for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
         for day in [Some(first), (last > first).then_some(last)].into_iter().flatten() {
             let Some(day) = segments::get(tx, series.id, day).await? else { continue };

@@ -1,4 +1,4 @@
-//! Reads short ranges of many series with few statements.
+//! Reads short time ranges from many series using batched queries.
 
 use super::recent::all_recent;
 use super::span::{Direction, Selection, packed, selected};
@@ -11,13 +11,13 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-/// A series, and when its results were due, µs.
+/// A series and a range of due times, in microseconds.
 pub type SeriesRange<'a> = (&'a Series, RangeInclusive<TimestampMicros>);
 
-/// A range with more rows is read alone.
+/// A range with more rows than this is queried separately instead of being batched.
 const SHARED_ROWS: i64 = 200;
 
-/// Like [`super::span()`], for different series.
+/// Batch version of [`super::load_range()`], for distinct series.
 pub async fn spans(
     tx: &mut Tx,
     ranges: &[SeriesRange<'_>],
@@ -27,6 +27,7 @@ pub async fn spans(
     if ranges.is_empty() {
         return Ok(Vec::new());
     }
+
     let sql = crate::listed!(tx, "$1", [series bigint, organisation_id uuid, monitor_id uuid,
             from_us bigint, until_us bigint, first_day bigint, last_day bigint],
         "SELECT l.series,
@@ -37,12 +38,14 @@ pub async fn spans(
             OR (SELECT 1 FROM checks c WHERE c.series = l.series
                 AND c.due_us BETWEEN l.from_us AND l.until_us LIMIT 1 OFFSET $2) IS NOT NULL AS is_alone
         FROM listed l");
+
     let (mut alone, mut with_segments) = (BTreeSet::new(), BTreeSet::new());
     for row in tx.fetch_all(sql, params![listed_ranges(ranges), SHARED_ROWS]).await? {
         let series: i64 = row.get("series")?;
         alone.extend(row.get::<bool>("is_alone")?.then_some(series));
         with_segments.extend(row.get::<bool>("is_packed")?.then_some(series));
     }
+
     let shared: Vec<_> = ranges.iter().filter(|(it, _)| !alone.contains(&it.id)).cloned().collect();
     let (mut rows, mut found) = (all_recent(tx, &shared).await?, Vec::new());
     for (series, range) in ranges {
@@ -51,6 +54,7 @@ pub async fn spans(
             found.push(selected(tx, series, &selection).await?);
             continue;
         }
+
         let mut checks = Vec::new();
         if with_segments.contains(&series.id) {
             checks = packed(tx, series, &selection).await?;

@@ -1,4 +1,5 @@
-//! Reads only the durations of checks that are rows. That is several times quicker than all columns.
+//! Reads only the timing columns of uncompacted checks, which is several times faster than reading
+//! whole rows.
 
 use super::NewResult;
 use crate::params;
@@ -36,8 +37,10 @@ macro_rules! select {
     };
 }
 
-/// The scheduled checks of a series that were due in `range` (µs) and are not packed, in order.
-/// Columns that neither a chart nor a band needs are empty.
+/// Returns a series' uncompacted scheduled checks in `range` (in microseconds), ordered by due
+/// time.
+///
+/// Only the fields needed for charts and baselines are populated.
 pub async fn timings(
     tx: &mut Tx,
     series: i64,
@@ -53,7 +56,8 @@ pub async fn timings(
     Ok(rows.into_iter().map(result).collect())
 }
 
-/// Like [`timings`], for each of these series from its own time on. The answer has all of them.
+/// Like [`load_timings`], but for several series, each with its own start time. The returned map
+/// has an entry for every series.
 pub async fn timings_from(
     tx: &mut Tx,
     from_us: BTreeMap<i64, TimestampMicros>,
@@ -63,13 +67,15 @@ pub async fn timings_from(
     if found.is_empty() {
         return Ok(found);
     }
-    // OFFSET keeps PostgreSQL from joining the whole table.
+
+    // `OFFSET 0` stops PostgreSQL from flattening the subquery and joining the whole table.
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!(tx, "FROM json_each($1) l CROSS JOIN checks k
             WHERE k.series = l.value ->> 'series' AND due_us >= l.value ->> 'from_us' AND burst_index = 0"),
         Dialect::Postgres => select!(tx, "FROM jsonb_to_recordset(CAST($1 AS jsonb)) AS l(series bigint, from_us bigint),
             LATERAL (SELECT * FROM checks WHERE series = l.series AND due_us >= l.from_us AND burst_index = 0 OFFSET 0) k"),
     };
+
     let list = rows_text(
         from_us.iter().map(|(series, from_us)| json!({ "series": series, "from_us": from_us })),
     );

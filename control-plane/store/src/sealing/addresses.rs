@@ -1,4 +1,4 @@
-//! Encrypts what channels, jobs and subscribers are reached by.
+//! Encrypts channel configurations, heartbeat ping keys and subscriber addresses.
 
 use crate::channel_secrets::conceal;
 use crate::params;
@@ -21,12 +21,13 @@ pub(super) async fn channels(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError
     Ok(sealed)
 }
 
-/// The keys of jobs, and their copies in the jobs' logs.
+/// Encrypts heartbeat ping keys, and redacts them from the jobs' logs.
 pub(super) async fn jobs(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     const READ: &str =
         "SELECT organisation_id, monitor_id, key_hash FROM heartbeats WHERE sealed_key IS NULL";
     const WRITE: &str = "UPDATE heartbeat_reports SET log = $4
         WHERE organisation_id = $1 AND monitor_id = $2 AND id = $3";
+
     let rows = tx.fetch_all(READ, params![]).await?;
     for row in &rows {
         let job = (row.get("organisation_id")?, row.get("monitor_id")?);

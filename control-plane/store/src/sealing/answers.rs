@@ -1,6 +1,7 @@
-//! Removes the secrets that targets chose from the results of older versions.
+//! Redacts secrets issued by targets from the results that older releases stored.
 //!
-//! A long history takes minutes, so this runs in steps. `upkeep.position` is the last series that is clean.
+//! This can take minutes for a long history, so it runs incrementally. `upkeep.position` holds the
+//! ID of the last series processed.
 
 use super::results::RedactedSeries;
 use super::texts;
@@ -8,26 +9,29 @@ use crate::{Dialect, StoreError, Tx, params};
 use hyperverge_protocol::redaction::redact_message;
 
 const NAME: &str = "redact_answers";
-/// A step reads this many series, or fewer if it has found this many rows to change.
+/// Maximum number of series read per step. A step ends early once it has `MAX_CHANGES_PER_STEP`
+/// changes.
 const SERIES: i64 = 50;
 const CHANGES: usize = 500;
 
-/// What one step changes. Nothing may pack results between its read and its write.
+/// One batch of pending redactions. Compaction must not run between reading and writing it.
 #[derive(Debug)]
 pub struct RedactionStep {
     is_first: bool,
     series: Vec<RedactedSeries>,
-    /// `None` after the last series.
+    /// ID of the last series in this step, or `None` if no series remain.
     position: Option<i64>,
 }
 
 impl RedactionStep {
-    /// `None` if all results are clean.
+    /// Prepares the next step, or returns `None` if redaction is complete.
     pub async fn read(tx: &mut Tx) -> Result<Option<Self>, StoreError> {
         const POSITION: &str = "SELECT position FROM upkeep WHERE name = $1";
         const NEXT: &str = "SELECT id FROM series WHERE id > $1 ORDER BY id LIMIT $2";
+
         let Some(row) = tx.fetch_optional(POSITION, params![NAME]).await? else { return Ok(None) };
         let after: i64 = row.get("position")?;
+
         let mut step = Self { is_first: after == 0, series: Vec::new(), position: None };
         for id in tx.fetch_as(NEXT, params![after, SERIES], |row| row.get("id")).await? {
             step.series.push(RedactedSeries::read(tx, id, redact_message).await?);
@@ -39,18 +43,20 @@ impl RedactionStep {
         Ok(Some(step))
     }
 
-    /// Returns whether more steps follow.
+    /// Applies the redactions, and returns `true` if more steps remain.
     pub async fn write(self, tx: &mut Tx) -> Result<bool, StoreError> {
         const MOVE: &str = "UPDATE upkeep SET position = $2 WHERE name = $1";
         const END: &str = "DELETE FROM upkeep WHERE name = $1";
         const OVERWRITE: &str = "INSERT INTO upkeep (name, position) VALUES ('overwrite_unused', 0)
             ON CONFLICT (name) DO UPDATE SET position = 0";
+
         if self.is_first {
             texts::messages(tx, redact_message).await?;
         }
         for series in self.series {
             series.write(tx).await?;
         }
+
         if let Some(position) = self.position {
             return tx.execute(MOVE, params![NAME, position]).await.map(|_| true);
         }

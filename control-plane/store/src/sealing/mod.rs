@@ -1,16 +1,17 @@
-//! Encrypts or removes secrets that an older version stored in plain text, once.
+//! One-off upgrade tasks that encrypt or remove secrets stored in plain text by older releases.
 //!
-//! A migration asks for the work with a row in `upkeep`. It happens in one transaction, before the
-//! process serves requests. PostgreSQL keeps replaced rows in its files, so the tables get new ones.
-//! SQLite overwrites such remains later ([`Store::overwrite_unused`]).
+//! A migration requests a task by adding a row to `upkeep`. The tasks run in one transaction before
+//! the process starts serving requests. PostgreSQL keeps old row versions in its data files, so the
+//! affected tables are rewritten. On SQLite, [`Store::overwrite_unused`] erases the leftover data
+//! later.
 //!
-//! | file | handles |
+//! | Module | Covers |
 //! |---|---|
-//! | `monitors.rs` | monitors, their revisions, and agents' sets |
-//! | `addresses.rs` | channels, keys of jobs, and subscribers |
-//! | `texts.rs` | copies in notifications, incidents and the audit log |
-//! | `results.rs` | messages and samples of results |
-//! | `answers.rs` | the same for every series, in the background |
+//! | `monitors` | Monitors, revisions and assignment sets |
+//! | `addresses` | Channels, heartbeat keys and subscribers |
+//! | `copies` | Copies in notifications, incidents and the audit log |
+//! | `results` | Result messages and body samples |
+//! | `responses` | Result messages and body samples of all series, in the background |
 
 mod addresses;
 mod answers;
@@ -25,10 +26,10 @@ use crate::params;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::secrets::redact_cut_message;
 
-/// How many rows are read at once.
+/// Number of rows read per query.
 const ROWS: i64 = 500;
 
-/// Does the work that is still to be done. Returns how many rows it changed.
+/// Runs any pending encryption and redaction tasks, and returns the number of rows changed.
 pub async fn seal_stored(store: &Store, keys: &Keys) -> Result<u64, StoreError> {
     const DUE: &str = "SELECT name FROM upkeep
         WHERE name IN ('seal_secrets', 'clean_secrets', 'rewrite_audit_log')";
@@ -37,17 +38,20 @@ pub async fn seal_stored(store: &Store, keys: &Keys) -> Result<u64, StoreError> 
     if store.read().await?.fetch_all(DUE, params![]).await?.is_empty() {
         return Ok(0);
     }
+
     let mut tx = store.begin().await?;
     if tx.dialect() == Dialect::Postgres {
-        // Copying the tables of a long history takes some time.
+        // Disable the timeout, because rewriting large tables can be slow.
         tx.execute("SET LOCAL statement_timeout = 0", params![]).await?;
     }
-    // Another process that starts now waits here, and then finds nothing to do.
+
+    // A process that starts concurrently blocks here, and then finds no tasks left.
     let due = tx.fetch_all(TAKE, params![]).await?;
     let due: Vec<String> = due.iter().map(|row| row.get("name")).collect::<Result<_, _>>()?;
     if due.is_empty() {
         return Ok(0);
     }
+
     let is_due = |work: &str| due.iter().any(|name| name == work);
     let mut changed = 0;
     if is_due("seal_secrets") {
@@ -59,12 +63,15 @@ pub async fn seal_stored(store: &Store, keys: &Keys) -> Result<u64, StoreError> 
     if is_due("rewrite_audit_log") {
         rewrite_audit_log(&mut tx).await?;
     }
+
     tx.commit().await?;
     Ok(changed)
 }
 
-/// The statements that give tables new files. The commit of a `TRUNCATE` deletes the old file, with
-/// everything that was ever in it. The query planner's statistics have samples of the old texts too.
+/// Builds the statements that rewrite tables into new data files.
+///
+/// Committing a `TRUNCATE` deletes the old file, including all dead rows. `ANALYZE` is needed
+/// because planner statistics also contain samples of the old values.
 macro_rules! rewritten {
     ($($table:literal),+) => {
         &[$(
@@ -78,7 +85,7 @@ macro_rules! rewritten {
     };
 }
 
-/// What only version 0.1.0 stored in plain text.
+/// Encrypts or redacts the secrets that only version 0.1.0 stored in plain text.
 async fn seal_first_version(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     let changed = addresses::channels(tx, keys).await?
         + texts::targets(tx).await?
@@ -86,7 +93,8 @@ async fn seal_first_version(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError>
     rewrite(tx, changed, rewritten!("channels", "deliveries", "assignment_set_parts")).await
 }
 
-/// What later versions did too. This can run twice without harm.
+/// Encrypts or redacts the secrets that releases after 0.1.0 also stored in plain text. This is
+/// idempotent.
 async fn clean(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     let specs = monitors::present(tx, keys).await? + monitors::revisions(tx, keys).await?;
     let audited = texts::audited_steps(tx).await?;
@@ -94,6 +102,7 @@ async fn clean(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     let subscribers = addresses::subscribers(tx, keys).await?;
     let (results, copies) =
         (results::messages(tx).await?, texts::messages(tx, redact_cut_message).await?);
+
     let of_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
     Ok(rewrite(tx, specs, rewritten!("monitors", "monitor_revisions")).await?
         + rewrite(tx, audited, rewritten!("audit_log")).await?
@@ -103,7 +112,8 @@ async fn clean(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
         + rewrite(tx, copies, of_copies).await?)
 }
 
-/// Discards the old versions of audit entries that a PostgreSQL migration has scrubbed.
+/// Rewrites the audit log to discard the old row versions left after a PostgreSQL migration
+/// scrubbed it.
 async fn rewrite_audit_log(tx: &mut Tx) -> Result<(), StoreError> {
     for sql in rewritten!("audit_log") {
         tx.execute(sql, params![]).await?;
@@ -111,7 +121,8 @@ async fn rewrite_audit_log(tx: &mut Tx) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Runs the statements of [`rewritten!`] if they are needed. Returns `changed`.
+/// On PostgreSQL, runs the statements from [`rewritten!`] if any rows changed. Returns `changed`
+/// unmodified.
 async fn rewrite(
     tx: &mut Tx,
     changed: u64,

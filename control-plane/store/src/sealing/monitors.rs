@@ -1,4 +1,4 @@
-//! Encrypts the secrets of monitors, of their revisions, and of the sets that agents get.
+//! Encrypts the secrets in monitors, monitor revisions and assignment sets.
 
 use super::ROWS;
 use crate::assignments::sealed_part_place;
@@ -14,6 +14,7 @@ pub(super) async fn present(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError>
         WHERE (organisation_id, id) > ($1, $2) ORDER BY organisation_id, id LIMIT $3";
     const WRITE: &str = "UPDATE monitors SET open_spec = $3, sealed_spec = $4
         WHERE organisation_id = $1 AND id = $2";
+
     let (mut after, mut sealed) = ((OrganisationId::nil(), MonitorId::nil()), 0);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1, ROWS]).await?;
@@ -29,7 +30,8 @@ pub(super) async fn present(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError>
     }
 }
 
-/// Only the newest revision, and those that an agent still has, keep their secrets.
+/// Encrypts the secrets in monitor revisions. Secrets are dropped unless the revision is current or
+/// still assigned to an agent.
 pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     const READ: &str = "SELECT organisation_id, monitor_id, revision, open_spec, sealed_spec
         FROM monitor_revisions WHERE (organisation_id, monitor_id, revision) > ($1, $2, $3)
@@ -46,6 +48,7 @@ pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
                 WHERE a.organisation_id = monitor_revisions.organisation_id
                     AND a.monitor_id = monitor_revisions.monitor_id
                     AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)";
+
     let (mut after, mut sealed) = ((OrganisationId::nil(), MonitorId::nil(), 0i64), 0);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1, after.2, ROWS]).await?;
@@ -62,8 +65,10 @@ pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
     }
 }
 
-/// Returns the specification without secrets and the encrypted one, if the row shows a secret. The
-/// encrypted one keeps its exact bytes, so that agents' sets do not change.
+/// Returns the redacted and encrypted forms of a specification, or `None` if the row exposes no
+/// secrets.
+///
+/// The original bytes are encrypted unchanged, so that agents' assignment sets stay the same.
 fn split(
     keys: &Keys,
     organisation_id: OrganisationId,
@@ -75,12 +80,15 @@ fn split(
         (row.get("open_spec")?, row.get("sealed_spec")?);
     let whole = specs::whole(keys, organisation_id, monitor_id, &open, sealed.as_deref()).ok();
     let whole: Option<MonitorSpec> = whole.and_then(|json| serde_json::from_str(&json).ok());
-    // A revision has the values of named secrets, which may stand where no rule finds them.
+
+    // Ignore the decrypted form if it uses named secrets, because their values may be in fields
+    // that redaction doesn't cover.
     let whole = whole.filter(|_| secrets::named::monitor_names(&spec).is_empty());
     let shown = secrets::redact(whole.as_ref().unwrap_or(&spec));
     if shown == spec {
         return Ok(None);
     }
+
     let sealed = sealed.unwrap_or_else(|| specs::seal(keys, organisation_id, monitor_id, &open));
     Ok(Some((json_text("open_spec", &shown)?, sealed)))
 }
@@ -91,9 +99,10 @@ pub(super) async fn parts(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
         ORDER BY organisation_id, agent_id, part LIMIT $4";
     const WRITE: &str = "UPDATE assignment_set_parts SET sealed_payload = $4
         WHERE organisation_id = $1 AND agent_id = $2 AND part = $3";
+
     let (mut after, mut sealed) = ((OrganisationId::nil(), String::new(), 0i64), 0);
     loop {
-        // One part can have a megabyte.
+        // Use a small batch, because each part can be up to a megabyte.
         let rows = tx.fetch_all(READ, params![after.0, &after.1, after.2, 16i64]).await?;
         for row in &rows {
             after = (row.get("organisation_id")?, row.get("agent_id")?, row.get("part")?);

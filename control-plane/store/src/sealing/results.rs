@@ -1,4 +1,4 @@
-//! Redacts the messages and samples of stored results, in rows and in packed days.
+//! Redacts the messages and body samples of stored results, in both rows and segments.
 
 use crate::params;
 use crate::{StoreError, Tx};
@@ -6,10 +6,10 @@ use hyperverge_control_core::secrets::redact_cut_message;
 use hyperverge_control_core::series::Day;
 use hyperverge_protocol::redaction::redact_sample;
 
-/// Returns another text for a message that has a secret.
+/// A function that returns a redacted message, or `None` if the message contains no secrets.
 pub(super) type Redact = fn(&str) -> Option<String>;
 
-/// The new texts of one series.
+/// Redacted rows and segments for one series, ready to be written.
 #[derive(Debug, Default)]
 pub(super) struct RedactedSeries {
     series: i64,
@@ -19,13 +19,13 @@ pub(super) struct RedactedSeries {
 
 #[derive(Debug)]
 struct RedactedRow {
-    /// When it was due, its revision, and its index among confirmation checks.
+    /// The check's due time, revision and confirmation index.
     key: [i64; 3],
     message: Option<String>,
     sample: Option<Vec<u8>>,
 }
 
-/// Handles the series of every monitor that ever was a flow or had a login.
+/// Redacts the results of every monitor that has ever been a flow or used login credentials.
 pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
     const SERIES: &str = r#"SELECT id FROM series WHERE (organisation_id, monitor_id) IN
         (SELECT organisation_id, monitor_id FROM monitor_revisions
@@ -39,11 +39,13 @@ pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
 }
 
 impl RedactedSeries {
-    /// A damaged day stays as it is, so that the others are still cleaned.
+    /// Reads and redacts a series' results. Corrupt segments are skipped so that they don't block
+    /// the rest.
     pub(super) async fn read(tx: &mut Tx, series: i64, redact: Redact) -> Result<Self, StoreError> {
         const ROWS: &str = "SELECT due_us, revision, burst_index, message, sample FROM checks
             WHERE series = $1 AND message IS NOT NULL";
         const DAYS: &str = "SELECT day, body FROM segments WHERE series = $1";
+
         let mut found = Self { series, ..Self::default() };
         for row in tx.fetch_all(ROWS, params![series]).await? {
             let message = redact(&row.get::<String>("message")?);
@@ -53,6 +55,7 @@ impl RedactedSeries {
                 found.rows.push(RedactedRow { key, message, sample });
             }
         }
+
         for row in tx.fetch_all(DAYS, params![series]).await? {
             let Ok(mut content) = Day::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
             if content.change_texts(redact, redact_sample) {
@@ -66,12 +69,13 @@ impl RedactedSeries {
         self.rows.len() + self.days.len()
     }
 
-    /// Returns how many rows it changed.
+    /// Writes the redacted data and returns the number of rows changed.
     pub(super) async fn write(self, tx: &mut Tx) -> Result<u64, StoreError> {
         const ROW: &str =
             "UPDATE checks SET message = COALESCE($5, message), sample = COALESCE($6, sample)
             WHERE series = $1 AND due_us = $2 AND revision = $3 AND burst_index = $4";
         const DAY: &str = "UPDATE segments SET body = $3 WHERE series = $1 AND day = $2";
+
         let mut changed = 0;
         for RedactedRow { key: [due_us, revision, index], message, sample } in self.rows {
             let values = params![self.series, due_us, revision, index, message, sample];

@@ -10,13 +10,14 @@ use hyperverge_protocol::probes::flow::FlowStep;
 use serde_json::Value;
 use uuid::Uuid;
 
-/// The statements for a column of texts.
+/// The SQL for reading and updating one text column.
 struct Column {
     read: &'static str,
     write: &'static str,
 }
 
-/// The texts of a column that are `LIKE` one of the patterns. Several rows may have the same `$id`.
+/// Builds the SQL for the values in a column that match any of the `LIKE` patterns. `$id` need not
+/// be unique.
 macro_rules! texts {
     ($table:literal, $id:literal, $column:literal, $like:literal $(, $or:literal)*) => {
         Column {
@@ -35,14 +36,14 @@ macro_rules! texts {
     };
 }
 
-/// A column that may quote the message of a result.
+/// Builds the SQL for a column that may quote a result's message.
 macro_rules! quoting {
     ($table:literal, $id:literal, $column:literal) => {
         texts!($table, $id, $column, "%is false: %", "%refuses the login: %", "%answered: %")
     };
 }
 
-/// Notifications contain their target, whose URL may contain secrets.
+/// Redacts the target URLs in stored notifications, which may contain secrets.
 pub(super) async fn targets(tx: &mut Tx) -> Result<u64, StoreError> {
     let redact = |notice: &mut Value| {
         if let Some(Value::String(target)) = notice.get_mut("target") {
@@ -52,7 +53,7 @@ pub(super) async fn targets(tx: &mut Tx) -> Result<u64, StoreError> {
     change(tx, texts!("deliveries", "id", "notice", "%://%=%"), |text| in_json(text, redact)).await
 }
 
-/// The audit log has the steps of a flow before and after each change.
+/// Redacts the old and new flow steps recorded in audit log entries.
 pub(super) async fn audited_steps(tx: &mut Tx) -> Result<u64, StoreError> {
     let redact = |changes: &mut Value| {
         let versions = changes.get_mut("flow.steps").and_then(Value::as_array_mut);
@@ -67,7 +68,7 @@ pub(super) async fn audited_steps(tx: &mut Tx) -> Result<u64, StoreError> {
     change(tx, column, |text| in_json(text, redact)).await
 }
 
-/// States, incidents and notifications quote the messages of results.
+/// Redacts the result messages quoted in region states, incidents and notifications.
 pub(super) async fn messages(tx: &mut Tx, redact: Redact) -> Result<u64, StoreError> {
     let states = quoting!("region_states", "monitor_id", "message");
     let mut changed = change(tx, states, redact).await?;
@@ -95,7 +96,7 @@ fn redact_messages(json: &mut Value, redact: Redact) {
     }
 }
 
-/// The JSON text after `redact`; `None` if that changes nothing.
+/// Applies `redact` to a JSON document. Returns `None` if nothing changed.
 fn in_json(text: &str, redact: impl Fn(&mut Value)) -> Option<String> {
     let before: Value = serde_json::from_str(text).ok()?;
     let mut after = before.clone();
@@ -103,7 +104,7 @@ fn in_json(text: &str, redact: impl Fn(&mut Value)) -> Option<String> {
     (after != before).then(|| after.to_string())
 }
 
-/// Replaces each text for which `redact` has another. Returns how many rows it changed.
+/// Applies `redact` to each matching value in a column, and returns the number of rows changed.
 async fn change(
     tx: &mut Tx,
     column: Column,

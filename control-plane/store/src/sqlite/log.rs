@@ -1,9 +1,11 @@
-//! Copies commits from SQLite's log into the file while nobody writes.
+//! Checkpoints SQLite's write-ahead log (WAL) while the database is idle.
 //!
-//! SQLite itself copies within the commit that finds 1,000 pages in the log. That commit takes several times as long, and
-//! a notification may be waiting for it. Small copies in pauses leave this to writers that never pause.
+//! SQLite checkpoints automatically during the commit that brings the WAL to 1,000 pages. That
+//! commit takes several times longer than usual, which can delay a notification. Running small
+//! checkpoints when idle means that this only happens under continuous writes.
 //!
-//! A copy holds the writer's turn. Beside a writer it would never reach the end of the log, so the log would grow.
+//! A checkpoint holds the write lock. With a concurrent writer it would never catch up, and the WAL
+//! would keep growing.
 
 use crate::limits::{SQLITE_LOG_COMMITS, SQLITE_PAUSE};
 use hyperverge_logging::debug;
@@ -12,12 +14,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::Mutex;
 
-/// The write-ahead log of one file.
+/// Runs WAL checkpoints for one database when it is idle.
 #[derive(Debug)]
 pub(super) struct Log {
     writer: SqlitePool,
     turn: Arc<Mutex<()>>,
-    /// Commits since the last copy.
+    /// Number of commits since the last checkpoint.
     commits: AtomicU64,
 }
 
@@ -26,7 +28,8 @@ impl Log {
         Arc::new(Self { writer, turn, commits: AtomicU64::new(0) })
     }
 
-    /// Counts a commit. If enough have gathered and a pause follows, they are copied.
+    /// Records a commit. Once enough have accumulated, schedules a checkpoint that runs if the
+    /// database stays idle.
     pub(super) fn committed(self: Arc<Self>) {
         let commits = self.commits.fetch_add(1, Ordering::Relaxed) + 1;
         if commits < SQLITE_LOG_COMMITS {
@@ -46,9 +49,10 @@ impl Log {
         }
         let Ok(_turn) = self.turn.try_lock() else { return Ok(()) };
         self.commits.store(0, Ordering::Relaxed);
+
         let mut connection = self.writer.acquire().await?;
         let copied = sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&mut *connection).await;
-        // After a full disk, the connection may be unable to write.
+        // Close the connection on error, because a full disk may leave it unable to write.
         copied.map(drop).inspect_err(|_| connection.close_on_drop())
     }
 }
@@ -67,6 +71,7 @@ mod tests {
         let file = dir.path().join("log.db");
         let database = Database::open(&format!("sqlite://{}", file.display())).await.unwrap();
         let is_in_file = || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARK);
+
         for number in 0..SQLITE_LOG_COMMITS {
             assert!(!is_in_file(), "copied after {number} commits");
             let mut tx = database.begin().await.unwrap();
@@ -74,6 +79,7 @@ mod tests {
             tx.execute(insert, params![format!("{MARK} {number}")]).await.unwrap();
             tx.commit().await.unwrap();
         }
+
         let copied = async {
             while !is_in_file() {
                 tokio::task::yield_now().await;

@@ -1,11 +1,12 @@
-//! SQLite: one file, one writer, many readers.
+//! The SQLite backend, with one writer connection and a pool of readers.
 //!
-//! WAL with synchronous=FULL: a commit is on disk before it is answered. The
-//! settings are stated here rather than inherited, and read back at start,
-//! because a build of SQLite may default to less. The one writing connection is
-//! handed out under a lock; a queue for a lock is fair and silent where
-//! SQLITE_BUSY would be neither. Temporary data stays in memory: a container with
-//! a read-only root has no folder for it. The file is readable by its owner alone.
+//! The database uses WAL mode with `synchronous=FULL`, so commits are durable before they return.
+//! These settings are applied explicitly and verified at startup, because a SQLite build may have
+//! weaker defaults.
+//!
+//! Writers queue on a mutex, which is fair and avoids `SQLITE_BUSY` errors. Temporary data is kept
+//! in memory, because a container with a read-only root has no temporary directory. The database
+//! file is readable only by its owner.
 
 mod log;
 mod results;
@@ -35,11 +36,12 @@ use std::time::Duration;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 const READERS: u32 = 8;
-/// 16 MiB. A transaction that changes more pages than the cache holds writes some of them twice.
+/// A 16 MiB page cache for the writer. A transaction that overflows the cache writes some pages
+/// twice.
 const WRITER_CACHE: &str = "-16384";
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// An open file.
+/// A handle to an open SQLite database.
 #[derive(Debug, Clone)]
 pub(super) struct Database {
     writer: SqlitePool,
@@ -48,11 +50,11 @@ pub(super) struct Database {
     log: Arc<Log>,
 }
 
-/// A transaction; a writing one holds the writer's turn.
+/// An open SQLite transaction. Write transactions hold the write lock.
 #[derive(Debug)]
 pub(super) struct Transaction {
     held: Held<Sqlite>,
-    // The turn is released after `held`, whose field comes first.
+    // Declared after `conn` so that the write lock is released after the connection is dropped.
     writing: Option<(OwnedMutexGuard<()>, Arc<Log>)>,
 }
 
@@ -65,18 +67,22 @@ impl Database {
             .synchronous(SqliteSynchronous::Full)
             .busy_timeout(BUSY_TIMEOUT)
             .pragma("temp_store", "MEMORY")
-            // Deleted rows become zeros where their page is written anyway.
+            // Zero deleted content when that requires no extra page writes.
             .pragma("secure_delete", "FAST")
             .foreign_keys(true);
         if url.contains(":memory:") {
             return Err(StoreError::Url);
         }
+
         users::wait_for_older(&options).await?;
         let database = Self::connect(options).await?;
-        // One that starts at the same time waits for the lock, and finds the work done.
+
+        // A process that starts concurrently blocks here, and then finds the migrations already
+        // applied.
         let mut tx = database.writer.begin_with("BEGIN IMMEDIATE").await?;
         migrator::sqlite().run(&mut *tx).await.map_err(StoreError::Migrate)?;
         tx.commit().await?;
+
         require_durability(&database.writer).await?;
         Ok(database)
     }
@@ -86,11 +92,13 @@ impl Database {
     }
 
     async fn connect(options: SqliteConnectOptions) -> Result<Self, StoreError> {
-        // A connection to a file cannot break while it is idle, and a test costs two thread switches.
+        // Skip the health check on acquire: an idle file connection cannot break, and the check
+        // costs two context switches.
         let pool = |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
         let cached = options.clone().pragma("cache_size", WRITER_CACHE);
         let writer = pool(1).connect_with(cached).await.map_err(StoreError::Open)?;
         let readers = pool(READERS).connect_lazy_with(options.read_only(true));
+
         let turn = Arc::default();
         let log = Log::new(writer.clone(), Arc::clone(&turn));
         Ok(Self { writer, turn, readers, log })
@@ -122,7 +130,7 @@ impl Database {
     }
 }
 
-/// Asks SQLite what it really does: a promise of durability is not left to a default.
+/// Verifies that SQLite is actually using the durability settings that were requested.
 async fn require_durability(pool: &SqlitePool) -> Result<(), StoreError> {
     let mode: String = sqlx::query_scalar("PRAGMA journal_mode").fetch_one(pool).await?;
     let synchronous: i64 = sqlx::query_scalar("PRAGMA synchronous").fetch_one(pool).await?;
@@ -170,8 +178,10 @@ impl Transaction {
     }
 }
 
-/// A broken constraint fails one statement. After anything else, such as a full disk, SQLite may have
-/// ended the transaction, or have fallen back to reading only.
+/// Returns `true` for constraint violations, which fail only the current statement.
+///
+/// After any other error, such as a full disk, SQLite may have rolled back the transaction or
+/// become read-only.
 fn is_usable_after(error: &sqlx::Error) -> bool {
     error.as_database_error().is_some_and(|error| !matches!(error.kind(), ErrorKind::Other))
 }
@@ -194,7 +204,7 @@ fn bind(params: Vec<Value>) -> Result<SqliteArguments, StoreError> {
     Ok(arguments)
 }
 
-/// A JSON list of words that need no escaping.
+/// Formats items as a JSON array of strings. The items must not need escaping.
 fn json_list<T: std::fmt::Display>(words: impl Iterator<Item = T>) -> String {
     let mut list = String::from("[");
     for word in words {

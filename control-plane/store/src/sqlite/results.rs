@@ -1,9 +1,10 @@
-//! Inserting results into SQLite: several rows a statement, of a few fixed sizes,
-//! so that the statements stay prepared.
+//! Bulk inserts results into SQLite using multi-row statements.
 //!
-//! Parameters have no names, though that repeats what all rows share: the driver asks
-//! for each one's name, and SQLite finds a named one by walking through all of them. With
-//! thousands of parameters that took longer than everything else about an insert.
+//! Only a few fixed batch sizes are used, so that the prepared statements stay cached.
+//!
+//! Parameters are unnamed, even though values shared by all rows must then be repeated. The driver
+//! looks up each parameter's name, which is a linear search for named parameters and would dominate
+//! the cost of an insert with thousands of them.
 
 use super::Transaction;
 use crate::StoreError;
@@ -14,7 +15,7 @@ use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, AssertSqlSafe};
 use std::sync::LazyLock;
 
-/// Rows of one statement, largest first. A row binds 26 values, and SQLite takes 32 766.
+/// Rows per statement, in descending order. Each row binds 26 parameters, and SQLite allows 32,766.
 const SIZES: [usize; 4] = [128, 32, 8, 1];
 const ROW_PARAMS: usize = 26;
 

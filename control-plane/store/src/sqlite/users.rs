@@ -1,8 +1,8 @@
-//! Which other process has a SQLite file open.
+//! Detects other processes that have a SQLite database open.
 //!
-//! Every open connection holds a lock on the file, and the kernel says whose it is. Closing a
-//! file gives up all locks that this process has on it. So ask before this process opens the
-//! database.
+//! Every open connection holds a file lock, whose owner the kernel can report. Closing any
+//! descriptor releases all of this process's locks on the file, so only run this check before
+//! opening the database.
 
 use crate::StoreError;
 use crate::older::{SEALED, Wait};
@@ -12,11 +12,11 @@ use sqlx::{ConnectOptions, Connection};
 use std::fs::File;
 use std::io;
 
-/// Another process that has the file open, which must be open for writing here.
+/// Describes another process that holds a lock on `file`, if any. `file` must be open for writing.
 pub fn user(file: &File) -> io::Result<Option<String>> {
     let lock = fcntl_getlk(file, &Flock::from(FlockType::WriteLock))?;
     let lock = lock.filter(|lock| lock.typ != FlockType::Unlocked);
-    // A process in another container has no number here.
+    // The PID is unavailable if the process is in another container.
     Ok(lock.map(|lock| lock.pid.map_or("another process".into(), |pid| format!("process {pid}"))))
 }
 
@@ -34,10 +34,11 @@ pub(super) async fn wait_for_older(options: &SqliteConnectOptions) -> Result<(),
     Ok(())
 }
 
-/// Whether the database has tables, and secrets in the clear.
+/// Returns `true` if the database has a schema from before secrets were encrypted.
 async fn is_older(options: &SqliteConnectOptions) -> Result<bool, StoreError> {
     const TABLES: &str = "SELECT COUNT(*) FROM sqlite_schema WHERE name = '_sqlx_migrations'";
     const VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
+
     let options = options.clone().create_if_missing(false);
     let mut connection: SqliteConnection = options.connect().await.map_err(StoreError::Open)?;
     let tables: i64 = sqlx::query_scalar(TABLES).fetch_one(&mut connection).await?;

@@ -1,6 +1,8 @@
-//! Finds how far results are behind, and the monitors that have no evidence for their `up` meanwhile.
+//! Measures result lag, and finds monitors whose `up` verdict is no longer backed by recent
+//! results.
 //!
-//! Under overload, the task that stores `unknown` is late too. So whatever shows a verdict asks here.
+//! Under overload, the task that stores `unknown` verdicts also falls behind, so code that displays
+//! a verdict must check for lag here.
 
 use super::{MonitorState, verdicts};
 use crate::limits::{BEHIND_AFTER_MS, BEHIND_AT_MOST_MS};
@@ -11,9 +13,11 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 
-/// How far the results of the slowest agent that is not offline are behind, ms. `None` asks for all organisations.
+/// Returns how far the slowest online agent's results are lagging. Pass `None` to include all
+/// organisations.
 ///
-/// An agent whose heartbeats are late counts too: they wait for the same database as its results.
+/// Agents with late heartbeats are included, because heartbeats and results wait for the same
+/// database.
 pub async fn lag(
     tx: &mut Tx,
     organisation_id: Option<OrganisationId>,
@@ -27,10 +31,11 @@ pub async fn lag(
     Ok(through.map_or(TimeDelta::ZERO, |through| (now - through).max(TimeDelta::ZERO)))
 }
 
-/// The monitors whose agents are all behind by three intervals, and by at least [`BEHIND_AFTER_MS`].
+/// Monitors whose agents are all lagging by at least three check intervals and at least
+/// [`LAG_THRESHOLD_MS`].
 #[derive(Debug, Default)]
 pub struct Behind {
-    /// Since when that is so.
+    /// When each monitor started lagging, keyed by monitor ID.
     since: BTreeMap<MonitorId, Timestamp>,
 }
 
@@ -48,7 +53,9 @@ macro_rules! behind {
 }
 
 impl Behind {
-    /// Looks at these monitors, or at all. It takes one small query unless an agent is behind.
+    /// Finds the lagging monitors among `monitor_ids`, or among all monitors if it is `None`.
+    ///
+    /// This needs only one cheap query when no agent is lagging.
     pub async fn read(
         tx: &mut Tx,
         organisation_id: OrganisationId,
@@ -58,6 +65,7 @@ impl Behind {
         if lag(tx, Some(organisation_id), now).await? <= BEHIND_AFTER_MS {
             return Ok(Self::default());
         }
+
         let mut values = params![organisation_id, now, BEHIND_AFTER_MS];
         values.extend(among.map(|ids| ids.to_vec().into()));
         let sql = match (among, tx.dialect()) {
@@ -77,20 +85,22 @@ impl Behind {
         self.since.keys().copied().collect()
     }
 
-    /// The verdict to show for a stored one, and since when it holds.
+    /// Returns the verdict to display and its start time. A stored `up` becomes `unknown` if the
+    /// monitor is lagging.
     pub fn shown(
         &self,
         monitor_id: MonitorId,
         (verdict, since): (Verdict, Timestamp),
     ) -> (Verdict, Timestamp) {
-        match self.since.get(&monitor_id).filter(|_| verdict == Verdict::Up) {
-            Some(behind_since) => (Verdict::Unknown, since.max(*behind_since)),
-            None => (verdict, since),
+        match self.since.get(&monitor_id) {
+            Some(lag_start) if verdict == Verdict::Up => (Verdict::Unknown, since.max(*lag_start)),
+            _ => (verdict, since),
         }
     }
 }
 
-/// Like [`verdicts()`], for people.
+/// Like [`load_verdicts()`], but adjusted for result lag so that the verdicts can be shown to
+/// users.
 pub async fn shown_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -104,7 +114,7 @@ pub async fn shown_verdicts(
     Ok(states)
 }
 
-/// Gives monitors the verdict that people see.
+/// Prepares monitors for display by changing `up` to `unknown` where results are lagging.
 pub async fn show(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Finds whether results are delayed, and until when those of monitors were only delayed and not missing.
+//! Distinguishes results that are merely delayed from results that are missing.
 
 use crate::params;
 use crate::{StoreError, Tx, presence};
@@ -10,8 +10,10 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::collections::BTreeMap;
 
-/// Whether results wait for the database, because an agent of any organisation is sending a backlog.
-/// Work that can wait leaves the time to them. A lag alone may come from one slow check.
+/// Returns `true` if an agent in any organisation is uploading a backlog, in which case non-urgent
+/// work should yield to ingest.
+///
+/// Lag alone is not enough, because a single slow check can cause it.
 pub async fn is_catching_up(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str =
         "SELECT 1 AS n FROM agents g WHERE g.state = 'enrolled' AND g.complete_through < $1
@@ -22,8 +24,10 @@ pub async fn is_catching_up(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreEr
     Ok(tx.fetch_optional(SQL, params![now - ARRIVING_MS, lane]).await?.is_some())
 }
 
-/// For each monitor, when the gateways began to listen, or when an agent of it that is still behind
-/// last sent a part of its backlog, whichever is later.
+/// Returns the time until which each monitor's results count as delayed rather than missing.
+///
+/// This is the later of when the gateways started listening and when one of the monitor's lagging
+/// agents last sent a backlog batch.
 pub async fn delayed_until(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -33,13 +37,15 @@ pub async fn delayed_until(
     if monitor_ids.is_empty() {
         return Ok(found);
     }
+
     let now = tx.now().await?;
     let since = listening_since(&presence::listeners(tx, now).await?, now);
-    // Without any gateway, the results are missing for good.
+    // If no gateway is running, results are treated as missing rather than delayed.
     if since < now {
         let since = presence::undelayed_since(tx, since, now).await?;
         found.extend(monitor_ids.iter().map(|id| (*id, since)));
     }
+
     let sql = crate::among!(tx, "SELECT a.monitor_id, MAX(b.received_at) AS at FROM assignments a
         JOIN agents g ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
         JOIN agent_lanes l
@@ -49,6 +55,7 @@ pub async fn delayed_until(
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL
             AND g.complete_through < b.received_at - $3
             AND a.monitor_id ", uuids "$4", " GROUP BY a.monitor_id");
+
     let lane = i64::from(i32::from(Lane::Backlog));
     let values = params![organisation_id, lane, LATE_AFTER_MS, monitor_ids];
     for row in &tx.fetch_all(sql, values).await? {

@@ -1,4 +1,4 @@
-//! Finds the monitors to evaluate although no failure has arrived.
+//! Finds monitors that need evaluating even though no failure was reported.
 
 use crate::params;
 use crate::{StoreError, Tx};
@@ -9,11 +9,12 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::ops::RangeInclusive;
 
-/// Those of these monitors that successes in `region_id` may still change: the region has a row, or
-/// the verdict is not steadily up.
+/// Returns the monitors whose state a successful check in `region_id` could change, because the
+/// region or the monitor is not steadily up.
 ///
-/// Unknown monitors wait while an agent of the region is behind and sends its backlog. Evaluating
-/// each success would keep it from catching up. [`due_for_evaluation`] finds those of other agents.
+/// Monitors with an `unknown` verdict are skipped while an agent in the region is uploading a
+/// backlog, because evaluating every success would stop it from catching up. [`due_for_evaluation`]
+/// covers skipped monitors that belong to other agents.
 pub async fn unsteady(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -37,17 +38,23 @@ pub async fn unsteady(
     tx.fetch_as(sql, values, |row| row.get("monitor_id")).await
 }
 
-/// Monitors after the id `after`, up to `last`, whose verdict or incident may change only because time passes:
+/// Returns the monitors with an ID in `(after, last]` whose verdict or incident may change with
+/// time alone.
 ///
-/// - a region is not steadily up
-/// - the monitor is degraded or down, or its resolution waits because it flaps or was edited
-/// - its failures are scattered
-/// - its agent's newest report is not in `fresh`, because it is late or the clock was set back.
-///   After the first check, it must be two intervals late, the shortest `stale_after`
-/// - the verdict is unknown, but an agent that reports checks the monitor
+/// A monitor is included if any of these apply:
 ///
-/// A monitor that nobody checks is not included. The planner handles it when its last agent goes.
-/// Neither is one that time does not change yet ([`super::Outlook`]), unless one of its agents is late.
+/// - A region is not steadily up.
+/// - It is degraded or down, or its resolution is deferred after flapping or an edit.
+/// - It has intermittent failures.
+/// - An agent's latest report is outside `fresh_range`, due to lag or a clock rollback.
+/// - Its verdict is unknown although an assigned agent is reporting.
+///
+/// After its first check, an agent only counts as lagging once it is two intervals late, which is
+/// the minimum `stale_after`.
+///
+/// Unassigned monitors are excluded, because the planner handles them when their last agent is
+/// removed. Monitors that cannot change yet (see [`super::Outlook`]) are also excluded, unless one
+/// of their agents is lagging.
 pub async fn due_for_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -55,7 +62,8 @@ pub async fn due_for_evaluation(
     (after, last): (MonitorId, MonitorId),
     limit: i64,
 ) -> Result<Vec<MonitorId>, StoreError> {
-    // Without CROSS, SQLite would read every assignment. With EXISTS in the second part, so could PostgreSQL.
+    // `CROSS JOIN` stops SQLite from scanning all assignments. The second half of the union avoids
+    // `EXISTS`, which could cause the same scan on PostgreSQL.
     const SQL: &str = "SELECT monitor_id FROM (SELECT m.monitor_id FROM monitor_states m
             WHERE m.organisation_id = $1 AND m.monitor_id > $4 AND m.monitor_id <= $8 AND CASE
                 WHEN m.unchanged_until BETWEEN $6 AND $7 THEN FALSE
@@ -83,6 +91,7 @@ pub async fn due_for_evaluation(
                     WHERE m.organisation_id = g.organisation_id
                         AND m.monitor_id = a.monitor_id) <> 'unknown'
         ORDER BY 1 LIMIT $5";
+
     let (since, until) = fresh.into_inner();
     let now = tx.now().await?;
     let values =
@@ -91,7 +100,8 @@ pub async fn due_for_evaluation(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// The id of the last of `count` monitors after the id `after`, unless there are fewer.
+/// Returns the monitor ID that is `count` positions past `after`, or `None` if there are too few
+/// monitors.
 pub async fn nth_after(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -103,7 +113,7 @@ pub async fn nth_after(
     row.map(|row| row.get("id")).transpose()
 }
 
-/// Whether more than `count` regions of monitors fail or recover.
+/// Returns `true` if more than `count` region states are currently failing or recovering.
 pub async fn has_more_streaks_than(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Reads and writes the little that the results of a lasting outage need.
+//! Fast-path queries for results that only repeat an ongoing outage.
 
 use super::{Place, ROWS, put_rows, read_row};
 use crate::params;
@@ -11,7 +11,8 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Replaces rows, each given before and after. It writes only four numbers if a failure has repeated.
+/// Applies `(key, old state, new state)` updates. If a failure has merely repeated, only the four
+/// columns that changed are written.
 pub async fn repeat_rows(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -21,6 +22,7 @@ pub async fn repeat_rows(
         "UPDATE region_states SET failures = l.count, newest_slot = l.slot, newest_at = l.newest, observed_at = l.observed
         FROM listed l WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region",
         hint "monitor_id IN (SELECT monitor FROM listed)");
+
     let (mut repeated, mut others) = (Vec::new(), Vec::new());
     for (place, before, after) in rows {
         let StateRow { failures, newest_slot, newest_at, observed_at, .. } = after;
@@ -33,13 +35,15 @@ pub async fn repeat_rows(
             "count": failures, "slot": newest_slot, "newest": newest_at, "observed": observed_at,
         }));
     }
+
     for some in repeated.chunks(ROWS) {
         tx.execute(sql, params![organisation_id, rows_text(some.iter().cloned())]).await?;
     }
     put_rows(tx, organisation_id, &others).await
 }
 
-/// The outage in a row of `monitor_states`, if it is marked until after `now`.
+/// Reads the ongoing outage from a `monitor_states` row, if the monitor is down and its
+/// `unchanged_until` is after `now`.
 pub(super) fn read(row: &Row, now: Timestamp) -> Result<Option<LastingOutage>, StoreError> {
     let until = row.get("unchanged_until")?;
     if until <= now || row.get::<String>("verdict")? != "down" {
@@ -52,7 +56,7 @@ pub(super) fn read(row: &Row, now: Timestamp) -> Result<Option<LastingOutage>, S
     Ok(Some(LastingOutage { until, recent }))
 }
 
-/// The rows of these monitors in one region.
+/// Returns the given monitors' states in one region, keyed by monitor ID.
 pub async fn rows_in(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -66,7 +70,7 @@ pub async fn rows_in(
     Ok(rows.into_iter().collect())
 }
 
-/// Those of these monitors whose newest check in one region has failed, each with the revision of that check.
+/// Returns the ID and revision of each given monitor whose latest check in the region failed.
 pub async fn failing_in(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,7 +1,7 @@
-//! Step 5: stored region states and verdicts.
+//! Storage for region states and monitor verdicts (step 5 of the pipeline).
 //!
-//! `region_states` has only regions that are not steadily up. `monitor_states` has one row for each
-//! monitor. Lock that row to change the verdict.
+//! `region_states` has no row for a region that is steadily up. `monitor_states` has one row per
+//! monitor, which must be locked to change the verdict.
 
 mod behind;
 mod delays;
@@ -35,10 +35,10 @@ pub use stamps::{Stamp, stamps};
 pub use verdicts::{lock, lock_available, lock_with_outages, up_of, verdicts};
 pub use worst::{Position, Rank, Ranking};
 
-/// How many rows one statement writes.
+/// Maximum number of rows written per statement.
 const ROWS: usize = 1_000;
 
-/// A monitor in a region.
+/// Identifies a monitor's state in one region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
     pub monitor_id: MonitorId,

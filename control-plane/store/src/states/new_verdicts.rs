@@ -1,4 +1,4 @@
-//! Writes new verdicts of monitors, also into their record.
+//! Stores new monitor verdicts and appends them to verdict history.
 
 use super::{MonitorState, ROWS};
 use crate::{StoreError, Tx, json_text, listed_id, params, rows_text};
@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
-/// Writes a locked monitor's new verdict.
+/// Stores a monitor's new verdict. The caller must have locked its state.
 pub async fn set_verdict(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -16,13 +16,14 @@ pub async fn set_verdict(
     set_verdicts(tx, organisation_id, std::slice::from_ref(state)).await
 }
 
-/// Writes locked monitors' new verdicts.
+/// Stores new verdicts for several monitors. The caller must have locked their states.
 pub async fn set_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     states: &[MonitorState],
 ) -> Result<(), StoreError> {
-    // The record may already reach beyond the start of a verdict. A mark has that time corrected.
+    // History may already extend past the new verdict's start time. In that case, write at the
+    // latest entry and let recalculation correct the time.
     let history = crate::listed!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v
@@ -40,6 +41,7 @@ pub async fn set_verdicts(
         FROM listed l WHERE monitor_states.organisation_id = $1
             AND monitor_states.monitor_id = l.monitor_id",
         hint "monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
+
     for some in states.chunks(ROWS) {
         let mut rows = Vec::with_capacity(some.len());
         for state in some {
@@ -55,6 +57,7 @@ pub async fn set_verdicts(
                 "recheck": json_text("recheck", &state.recheck)?,
             }));
         }
+
         let rows = rows_text(rows.into_iter());
         let now = tx.now().await?;
         tx.execute(history, params![organisation_id, &rows, now]).await?;
@@ -63,7 +66,7 @@ pub async fn set_verdicts(
     Ok(())
 }
 
-/// Records that nobody checks these monitors from `now` on.
+/// Records in verdict history that the given monitors are no longer checked, starting at `now`.
 pub async fn unwatch(
     tx: &mut Tx,
     organisation_id: OrganisationId,

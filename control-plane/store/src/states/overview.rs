@@ -1,4 +1,4 @@
-//! What people see of monitors: the verdict, and the present state of each region.
+//! Loads monitor verdicts and per-region states for display.
 
 use super::{WatchedMonitor, shown_verdicts, watched};
 use crate::params;
@@ -8,48 +8,48 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
-use hyperverge_protocol::failure::{FailureDetails};
+use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Phases;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A monitor as people see it.
+/// A monitor's verdict and region states, as displayed to users.
 #[derive(Debug, Clone)]
 pub struct MonitorRegions {
     pub monitor_id: MonitorId,
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
-    /// `None` while nothing fails.
+    /// The scope of the current failure, or `None` if no region is failing.
     pub scope: Option<Scope>,
-    /// Since when the verdict holds.
+    /// When the current verdict took effect.
     pub since: Timestamp,
-    /// One item for each region, by name, also if no agent checks there.
+    /// The state of each region, sorted by name. Includes regions with no assigned agent.
     pub items: Vec<RegionItem>,
 }
 
-/// The present state of a region, with its newest result.
+/// A region's current state and latest result.
 #[derive(Debug, Clone)]
 pub struct RegionItem {
     pub region: String,
     pub state: RegionState,
-    /// `None` if it began before the stored results.
+    /// When the region entered this state, or `None` if that predates the stored results.
     pub since: Option<Timestamp>,
-    /// When the newest check started.
+    /// When the latest check started.
     pub last_result_at: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
     pub failure: Option<Box<FailureDetails>>,
     pub no_vote: Option<NoVote>,
-    /// Of the newest check.
+    /// Timing breakdown of the latest check.
     pub phases: Option<Phases>,
-    /// Wire `Details` of the newest check, encoded.
+    /// The wire-encoded `Details` of the latest check.
     pub details: Option<Vec<u8>>,
 }
 
-/// One monitor; `None` if it does not exist.
+/// Returns a monitor's verdict and region states, or `None` if the monitor does not exist.
 pub async fn monitor_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -59,8 +59,9 @@ pub async fn monitor_regions(
     Ok(overview(tx, organisation_id, &[monitor_id], now).await?.pop())
 }
 
-/// These monitors, in the order of their ids, without those that do not exist. The number of
-/// queries does not depend on the number of monitors, so request a whole page at once.
+/// Returns an overview of each existing monitor in `monitor_ids`, ordered by ID.
+///
+/// The number of queries is constant, so callers should request a whole page at once.
 pub async fn overview(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -70,6 +71,7 @@ pub async fn overview(
     let mut newest = newest_results(tx, organisation_id, monitor_ids).await?;
     let mut states = shown_verdicts(tx, organisation_id, monitor_ids).await?;
     let monitors = watched(tx, organisation_id, monitor_ids).await?;
+
     let seen = monitors.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;
         let items = items(&monitor, &mut newest, now);
@@ -88,6 +90,7 @@ pub async fn overview(
 fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: Timestamp) -> Vec<RegionItem> {
     let is_checked = monitor.seats.iter().any(|seat| seat.held.is_some());
     let stale_after_ms = Thresholds::of(&monitor.spec).stale_after_ms;
+
     monitor
         .seats
         .iter()
@@ -104,8 +107,8 @@ fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: Timestamp) -
                 last_result_at: last.as_ref().map(|last| last.started_us.to_millis()),
                 reason,
                 message,
-                failure,
-                // A new monitor waits for its assignments, and a paused one has none.
+                failure, // Having no assignments is normal for a new or paused monitor, so only report
+                // revocations in that case.
                 no_vote: seat.no_vote.filter(|why| is_checked || *why == NoVote::Revoked),
                 phases: last.as_ref().map(|last| last.phases),
                 details: last.and_then(|last| last.details),
@@ -114,7 +117,7 @@ fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: Timestamp) -
         .collect()
 }
 
-/// By monitor, region and revision.
+/// The latest results, keyed by monitor ID, region ID and revision.
 type NewestResults = BTreeMap<(MonitorId, RegionId, i64), NewestResult>;
 
 struct NewestResult {
@@ -123,7 +126,7 @@ struct NewestResult {
     details: Option<Vec<u8>>,
 }
 
-/// The newest result of each region.
+/// Returns the latest result from each of the monitors' regions.
 async fn newest_results(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -150,7 +153,7 @@ async fn newest_results(
         .collect()
 }
 
-/// Reads the five phase columns.
+/// Reads a check's timing breakdown from the five phase columns.
 pub(crate) fn phases(row: &Row) -> Result<Phases, StoreError> {
     let phase = |column| Ok::<_, StoreError>(row.get::<Option<Micros>>(column)?.map(micros));
     Ok(Phases {

@@ -1,4 +1,5 @@
-//! The recent checks of monitors, for their failure rate, and until when they need no evaluation.
+//! Stores each monitor's recent checks, for calculating its failure rate, and the time until which
+//! evaluation can be skipped.
 
 use crate::params;
 use crate::{StoreError, Tx, json_text, listed_id, rows_text};
@@ -8,7 +9,7 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// Those of these monitors that remember a failure.
+/// Returns the recent checks of each given monitor that has had a recent failure.
 pub async fn recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -20,13 +21,13 @@ pub async fn recent(
     rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("recent_checks")?))).collect()
 }
 
-/// What the next evaluation of a monitor depends on, besides its verdict.
+/// State, other than the verdict, that is carried over to a monitor's next evaluation.
 #[derive(Debug, Clone)]
 pub struct Outlook {
     pub monitor_id: MonitorId,
-    /// `None` keeps the stored ones.
+    /// The updated recent checks, or `None` to leave them unchanged.
     pub recent: Option<RecentChecks>,
-    /// Until then, [`super::due_for_evaluation`] leaves the monitor out.
+    /// [`super::due_for_evaluation`] skips the monitor until this time.
     pub unchanged_until: Timestamp,
 }
 
@@ -40,7 +41,8 @@ impl Outlook {
     }
 }
 
-/// Writes those that differ. The monitors must be locked.
+/// Stores evaluation hints, skipping any that are unchanged. The caller must have locked the
+/// monitors.
 pub async fn set_outlooks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -53,6 +55,7 @@ pub async fn set_outlooks(
         FROM listed l WHERE organisation_id = $1 AND monitor_id = l.id
             AND (l.watched IS NOT NULL OR unchanged_until <> l.until_at)",
         hint "monitor_id IN (SELECT id FROM listed)");
+
     for some in outlooks.chunks(super::ROWS) {
         let mut rows = Vec::with_capacity(some.len());
         for Outlook { monitor_id, recent, unchanged_until } in some {
@@ -69,13 +72,14 @@ pub async fn set_outlooks(
     Ok(())
 }
 
-/// Makes these monitors due again, after a change that their evaluation depends on.
+/// Makes monitors due for evaluation again after one of their inputs has changed.
 pub async fn reconsider(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
-    // Another transaction may be giving a long time to one that is down.
+    // Include every monitor that is down, because a concurrent transaction may be about to set its
+    // `unchanged_until`.
     let sql = crate::among!(tx, "SELECT monitor_id FROM monitor_states WHERE organisation_id = $1
         AND (verdict = 'down' OR unchanged_until > 0) AND monitor_id ", uuids "$2", "");
     let ids = tx
@@ -84,6 +88,7 @@ pub async fn reconsider(
     if ids.is_empty() {
         return Ok(());
     }
+
     let locked = super::lock(tx, organisation_id, ids).await?;
     let due: Vec<_> =
         locked.iter().map(|it| Outlook::unchanged(it.monitor_id, Timestamp::UNIX_EPOCH)).collect();

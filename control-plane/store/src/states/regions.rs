@@ -1,5 +1,4 @@
-//! Reads monitors with their regions, for an evaluation. The number of queries does not depend on
-//! the number of monitors.
+//! Loads monitors and their regions for evaluation, using a constant number of queries.
 
 use super::rows;
 use crate::params;
@@ -18,11 +17,13 @@ use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A monitor and a region.
+/// A `(monitor ID, region ID)` pair.
 type Place = (MonitorId, RegionId);
 
-/// These monitors with their regions, without deleted ones and those whose specification only a
-/// newer version can read.
+/// Loads the given monitors with their regions.
+///
+/// Deleted monitors are skipped, as are monitors whose specification only a newer release can
+/// parse.
 pub async fn watched(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -36,6 +37,7 @@ pub async fn watched(
             .into_iter()
             .map(|(monitor, region, row)| ((monitor, region), row))
             .collect();
+
     let (specs, mut revised) = revised_specs(tx, organisation_id, monitor_ids).await?;
     let jobs = specs.iter().filter(|(_, _, spec)| spec.kind == Kind::Heartbeat);
     let jobs = seats_of_jobs(tx, organisation_id, jobs.collect()).await?;
@@ -43,6 +45,7 @@ pub async fn watched(
     let compared = compared.map(|(id, ..)| *id).collect();
     let differences = comparisons::differences(tx, organisation_id, compared).await?;
     let mut recent = super::recent::recent(tx, organisation_id, monitor_ids).await?;
+
     let mut found = Vec::new();
     for (monitor_id, revision, spec) in specs {
         let revised_at = revised.remove(&monitor_id);
@@ -58,6 +61,7 @@ pub async fn watched(
             });
             continue;
         }
+
         let difference = differences.get(&monitor_id);
         let named = spec.regions.iter().map(String::as_str);
         let known = regions.iter().filter(|it| !it.is_private).map(|it| it.name.as_str());
@@ -68,8 +72,8 @@ pub async fn watched(
                 let place = region.map(|region| (monitor_id, region.id));
                 MonitorRegion {
                     region_id: region.map(|region| region.id),
-                    // Ignore an assignment of an older revision. The planner has yet to assign the
-                    // new one.
+                    // Ignore an assignment for an older revision, which remains until the planner
+                    // assigns the current revision.
                     held: place
                         .and_then(|place| held.remove(&place))
                         .filter(|held| held.revision == revision),
@@ -81,6 +85,7 @@ pub async fn watched(
                 }
             })
             .collect();
+
         found.push(WatchedMonitor {
             monitor_id,
             revision,
@@ -90,13 +95,16 @@ pub async fn watched(
             recent: recent.remove(&monitor_id).unwrap_or_default(),
         });
     }
+
     found.iter_mut().for_each(|monitor| monitor.recent.apply(&mut monitor.seats));
     decide_votes(tx, organisation_id, &mut found, &proven).await?;
     Ok(found)
 }
 
-/// Marks the regions without a vote. The `proven` ones have checked in their present assignment,
-/// so a healthy fleet needs no further rows.
+/// Marks the regions that cannot vote.
+///
+/// `with_results` contains the regions that have completed a check under their current assignment.
+/// These need no further lookup, which keeps the healthy case cheap.
 async fn decide_votes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -111,9 +119,11 @@ async fn decide_votes(
             monitor.seats.iter().all(|it| it.held.is_some() && it.region_id.is_some_and(votes));
         monitor.spec.kind != Kind::Heartbeat && !all_vote
     };
+
     let in_doubt: Vec<&mut WatchedMonitor> = monitors.iter_mut().filter(is_in_doubt).collect();
     let ids = in_doubt.iter().map(|monitor| monitor.monitor_id).collect();
     let abilities = votes::abilities(tx, organisation_id, ids).await?;
+
     for monitor in in_doubt {
         let ability = |seat: &MonitorRegion| {
             let known = seat.region_id.and_then(|id| abilities.get(&(monitor.monitor_id, id)));
@@ -126,7 +136,7 @@ async fn decide_votes(
     Ok(())
 }
 
-/// The state of heartbeat monitors, whose jobs report by themselves.
+/// Builds the single pseudo-region that represents each heartbeat monitor's state.
 async fn seats_of_jobs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -135,10 +145,12 @@ async fn seats_of_jobs(
     if jobs.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let now = tx.now().await?;
     let ids = jobs.iter().map(|(id, ..)| *id).collect();
     let reported = heartbeats::reported(tx, organisation_id, ids).await?;
     let unknown = Reported { watched_since: now, ..Reported::default() };
+
     let seat = |(id, revision, spec): &(MonitorId, i64, MonitorSpec)| {
         let standing = standing(spec, reported.get(id).unwrap_or(&unknown), now);
         (*id, seat(*revision, standing, now))
@@ -146,7 +158,7 @@ async fn seats_of_jobs(
     Ok(jobs.into_iter().map(seat).collect())
 }
 
-/// The specifications of these monitors, with their revisions.
+/// Returns the ID, revision and specification of each of the given monitors.
 pub async fn specs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -155,7 +167,7 @@ pub async fn specs(
     Ok(revised_specs(tx, organisation_id, monitor_ids).await?.0)
 }
 
-/// The same, and when each monitor with several revisions got its last one.
+/// Like [`load_specs`], but also returns the last edit time of each monitor that has been edited.
 async fn revised_specs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -164,6 +176,7 @@ async fn revised_specs(
     let sql = crate::among!(tx, "SELECT id, revision, open_spec, updated_at FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
+
     let (mut specs, mut revised) = (Vec::with_capacity(rows.len()), BTreeMap::new());
     for row in &rows {
         let id: MonitorId = row.get("id")?;
@@ -178,7 +191,8 @@ async fn revised_specs(
     Ok((specs, revised))
 }
 
-/// The present assignments, and those of them that have a check which succeeded or failed.
+/// Returns the current assignments, and the keys of the assignments that have produced a successful
+/// or failed check.
 async fn holders(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -190,6 +204,7 @@ async fn holders(
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", among "$2");
     let rows: Vec<HolderRow> =
         gather(tx, sql, params![organisation_id, monitor_ids.to_vec()]).await?;
+
     let (mut held, mut proven) = (BTreeMap::new(), BTreeSet::new());
     for row in rows {
         let HolderRow {
@@ -220,7 +235,7 @@ async fn holders(
     Ok((held, proven))
 }
 
-/// In the order of the columns.
+/// A row read by [`load_assignments`]. The field order must match the query's column order.
 #[derive(Deserialize)]
 struct HolderRow {
     revision: i64,

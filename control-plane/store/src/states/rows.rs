@@ -1,4 +1,4 @@
-//! Reads and writes the rows of regions that are not steadily up.
+//! Reads and writes `region_states`, which has a row for each region that is not steadily up.
 
 use super::{Place, ROWS, failure};
 use crate::{Row, StoreError, Tx, listed_id, params, rows_text};
@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, Re
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
-/// The rows of these monitors, by monitor and region.
+/// Returns the given monitors' region states, ordered by monitor and region.
 pub async fn rows(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -19,7 +19,7 @@ pub async fn rows(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], read).await
 }
 
-/// Writes the row of a region that is not steadily up.
+/// Inserts or replaces the state of a region that is not steadily up.
 pub async fn put_row(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -31,7 +31,7 @@ pub async fn put_row(
     put_rows(tx, organisation_id, &[(place, row.clone())]).await
 }
 
-/// Writes the rows of regions that are not steadily up. Each monitor and region may appear once.
+/// Batch version of [`upsert_region_state`]. Each key must appear at most once.
 pub async fn put_rows(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -59,6 +59,7 @@ pub async fn put_rows(
             burst_below = excluded.burst_below,
             observed_at = excluded.observed_at, reason = excluded.reason,
             message = excluded.message, failure = excluded.failure");
+
     for some in rows.chunks(ROWS) {
         let rows = some.iter().map(|(place, row)| {
             json!({
@@ -87,7 +88,7 @@ pub async fn put_rows(
     Ok(())
 }
 
-/// Deletes the row of a region that is steadily up, or that does not check the monitor.
+/// Deletes the state of a region that is steadily up or no longer checks the monitor.
 pub async fn delete_row(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -98,7 +99,7 @@ pub async fn delete_row(
     Ok(delete_rows_at(tx, organisation_id, &[place]).await? == 1)
 }
 
-/// Like [`delete_row`], for any number of rows. Returns how many there were.
+/// Batch version of [`delete_region_state`]. Returns the number of rows deleted.
 pub async fn delete_rows_at(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -107,6 +108,7 @@ pub async fn delete_rows_at(
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, region_id uuid],
         "DELETE FROM region_states WHERE organisation_id = $1
             AND (monitor_id, region_id) IN (SELECT l.monitor_id, l.region_id FROM listed l)");
+
     let mut deleted = 0;
     for some in places.chunks(ROWS) {
         let rows = some.iter().map(|place| {
@@ -120,7 +122,7 @@ pub async fn delete_rows_at(
     Ok(deleted)
 }
 
-/// Deletes the rows of all regions of these monitors, so that they start again.
+/// Resets the given monitors by deleting all of their region states.
 pub async fn delete_rows(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -147,11 +149,12 @@ pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
     };
     let since: Timestamp = row.get("since")?;
+
     let message: Option<String> = row.get("message")?;
     Ok(StateRow {
         revision: row.get("revision")?,
         state: row.word("state")?,
-        // 0 stands for an unknown start, because the column has no NULL.
+        // The column is not nullable, so 0 represents an unknown start time.
         since: (since > Timestamp::UNIX_EPOCH).then_some(since),
         failures: count("failures")?,
         successes: count("successes")?,

@@ -7,7 +7,8 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// Reads the verdicts of the monitors `$2` in the order of their ids. Only PostgreSQL gets the `lock`.
+/// Builds the query for the states of the monitors in `$2`, ordered by ID. The `$lock` clause
+/// applies only on PostgreSQL.
 macro_rules! select {
     ($tx:expr, $lock:literal) => {
         match $tx.dialect() {
@@ -23,8 +24,8 @@ macro_rules! select {
     };
 }
 
-/// Locks these monitors' verdicts until the commit, always in the same order, so that two
-/// transactions cannot deadlock.
+/// Loads the monitors' states and locks them until the transaction ends. Rows are locked in ID
+/// order to avoid deadlocks.
 pub async fn lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -34,8 +35,9 @@ pub async fn lock(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
 }
 
-/// Like [`lock`], but leaves out the monitors that another transaction has locked. A wait for one
-/// would keep the others locked, and results would wait for those.
+/// Like [`lock`], but skips monitors that are locked by another transaction.
+///
+/// Waiting for one monitor would keep the rest locked, which would block result ingest.
 pub async fn lock_available(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -45,7 +47,8 @@ pub async fn lock_available(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
 }
 
-/// Like [`lock`], with the outages that only go on at `now`.
+/// Like [`lock`], but also returns each monitor's ongoing outage if it needs no re-evaluation at
+/// `now`.
 pub async fn lock_with_outages(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -61,7 +64,7 @@ pub async fn lock_with_outages(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], read).await
 }
 
-/// The present verdicts of these monitors, by id.
+/// Returns the stored verdicts of the given monitors, keyed by monitor ID.
 pub async fn verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -72,7 +75,7 @@ pub async fn verdicts(
     rows.iter().map(|row| read_monitor(row).map(|state| (state.monitor_id, state))).collect()
 }
 
-/// Those of these monitors whose stored verdict is up, by id.
+/// Returns the sorted IDs of the given monitors whose stored verdict is `up`.
 pub async fn up_of(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,16 +1,17 @@
-//! Counts and sorts the monitors of the board within the database, so that only a page leaves it.
+//! Counts and sorts monitors for the dashboard in SQL, so that only one page needs to be fetched.
 
 use super::Behind;
 use crate::{Dialect, Row, StoreError, Tx, Value, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 
-/// What people see of a monitor, the worst first. The numbers are those of the SQL below, and of cursors.
+/// A monitor's dashboard status, most severe first. The discriminants are also used in the SQL
+/// below and in pagination cursors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rank {
     Down = 0,
     Degraded = 1,
     Unknown = 2,
-    /// Up, although some region fails.
+    /// The monitor is up, but at least one region is failing.
     BelowQuorum = 3,
     Up = 4,
     Paused = 5,
@@ -19,10 +20,10 @@ pub enum Rank {
 const RANKS: [Rank; 6] =
     [Rank::Down, Rank::Degraded, Rank::Unknown, Rank::BelowQuorum, Rank::Up, Rank::Paused];
 
-/// Where a monitor stands: by its rank, by the negative time of its failure, and by its id.
+/// A monitor's sort key: `(rank, negated failure start time, monitor ID)`.
 pub type Position = (i64, i64, MonitorId);
 
-/// The monitors whose stored verdict is not what people see.
+/// Ranks monitors by status, overriding the stored verdict of paused and lagging monitors.
 #[derive(Debug)]
 pub struct Ranking {
     organisation_id: OrganisationId,
@@ -30,7 +31,8 @@ pub struct Ranking {
     behind: Vec<MonitorId>,
 }
 
-/// Without a join, no plan depends on statistics.
+/// Builds a query over ranked monitors. It avoids joins so that the plan doesn't depend on table
+/// statistics.
 macro_rules! ranked {
     ($tx:expr, $select:literal) => {
         match $tx.dialect() {
@@ -64,7 +66,7 @@ impl Ranking {
         Ok(Self { organisation_id, paused, behind })
     }
 
-    /// How many monitors have each rank that occurs.
+    /// Returns the number of monitors with each rank, omitting ranks with no monitors.
     pub async fn counts(&self, tx: &mut Tx) -> Result<Vec<(Rank, i64)>, StoreError> {
         let sql = ranked!(
             tx,
@@ -78,7 +80,7 @@ impl Ranking {
         Ok(RANKS.iter().filter_map(count).collect())
     }
 
-    /// The first monitors after the position `after`.
+    /// Returns the sort keys of up to `limit` monitors, starting after the position `after`.
     pub async fn page(
         &self,
         tx: &mut Tx,

@@ -1,5 +1,6 @@
-//! The occurrences of repeating maintenance that pages have announced.
-//! Lock the page before you change them.
+//! Tracks which occurrences of recurring maintenance have been announced on status pages.
+//!
+//! Lock the page before changing its announcements.
 
 use super::{StoredPage, read_owned};
 use crate::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
@@ -10,7 +11,8 @@ use hyperverge_control_core::status_page::announcement::Occurrence;
 use hyperverge_control_core::time::Timestamp;
 use std::ops::Range;
 
-/// The pages that announce maintenance or still have an announcement, with their organisations.
+/// Returns the pages that announce maintenance or have existing announcements, with their
+/// organisation IDs.
 pub async fn pages(tx: &mut Tx) -> Result<Vec<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT * FROM status_pages p WHERE maintenance <> 'hidden'
         OR EXISTS (SELECT 1 FROM status_announcements a
@@ -18,7 +20,7 @@ pub async fn pages(tx: &mut Tx) -> Result<Vec<(OrganisationId, StoredPage)>, Sto
     tx.fetch_all(SQL, params![]).await?.iter().map(read_owned).collect()
 }
 
-/// The repeating maintenance windows that are not over at `now`, the oldest first.
+/// Returns the recurring maintenance windows that have not ended by `now`, oldest first.
 pub async fn windows(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -30,7 +32,7 @@ pub async fn windows(
     rows.iter().map(MAINTENANCE_WINDOWS.read).collect()
 }
 
-/// What a page has announced.
+/// Returns the maintenance occurrences announced on a page.
 pub async fn of_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>, StoreError> {
     const SQL: &str = "SELECT * FROM status_announcements
         WHERE organisation_id = $1 AND page_id = $2 ORDER BY starts_at, ends_at";
@@ -41,7 +43,7 @@ pub async fn of_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>, Stor
     tx.fetch_all(SQL, params![page.organisation_id, page.page_id]).await?.iter().map(read).collect()
 }
 
-/// Stores that `post` announces the occurrence.
+/// Records that a maintenance occurrence is announced by the given post.
 pub async fn add(
     tx: &mut Tx,
     page: PageKey,
@@ -57,7 +59,7 @@ pub async fn add(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Stores another title and other parts. Returns the post.
+/// Updates an announcement's title and components, and returns its post ID.
 pub async fn revise(
     tx: &mut Tx,
     page: PageKey,
@@ -71,7 +73,7 @@ pub async fn revise(
     tx.fetch_optional(SQL, values).await?.map(|row| row.get("post_id")).transpose()
 }
 
-/// Deletes an announcement. Returns its post.
+/// Deletes an announcement and returns its post ID.
 pub async fn remove(
     tx: &mut Tx,
     page: PageKey,

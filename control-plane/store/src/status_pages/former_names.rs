@@ -1,10 +1,10 @@
-//! The earlier addresses of pages. They redirect until another page takes them.
+//! Tracks the former names of status pages. A former name redirects until another page claims it.
 
 use super::{StoredPage, read_owned};
 use crate::{StoreError, Tx, limits, params};
 use hyperverge_control_core::ids::OrganisationId;
 
-/// The page that had this name, and its organisation.
+/// Looks up a page by a former name, and returns it with its organisation ID.
 pub(super) async fn page(
     tx: &mut Tx,
     name: &str,
@@ -15,12 +15,13 @@ pub(super) async fn page(
     tx.fetch_optional(SQL, params![name]).await?.as_ref().map(read_owned).transpose()
 }
 
-/// Ends the redirect of a name that a page has taken.
+/// Removes the redirect for a name that is now used by a page.
 pub async fn release(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
     tx.execute("DELETE FROM former_page_names WHERE name = $1", params![name]).await.map(drop)
 }
 
-/// Keeps the name that `before` has, and forgets the page's oldest names beyond the limit.
+/// Adds a redirect from `old_page`'s name, and drops the page's oldest redirects if it exceeds the
+/// limit.
 pub async fn keep(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -31,7 +32,9 @@ pub async fn keep(
     const TRIM: &str = "DELETE FROM former_page_names WHERE organisation_id = $1 AND page_id = $2
         AND name NOT IN (SELECT name FROM former_page_names
             WHERE organisation_id = $1 AND page_id = $2 ORDER BY revision DESC LIMIT $3)";
-    // An older version may have given the page a name that still redirects.
+
+    // Remove any existing redirect first, because an older release may have assigned this name
+    // without clearing it.
     release(tx, &before.page.name).await?;
     tx.execute(ADD, params![organisation, &before.page.name, before.id, before.revision]).await?;
     tx.execute(TRIM, params![organisation, before.id, limits::FORMER_PAGE_NAMES]).await.map(drop)

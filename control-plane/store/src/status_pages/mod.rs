@@ -1,4 +1,4 @@
-//! Status pages, and the posts that people write on them.
+//! Storage for status pages and their posts.
 
 pub mod announcements;
 pub mod former_names;
@@ -10,24 +10,24 @@ use hyperverge_control_core::status_page::{Post, StatusPage};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// A stored page.
+/// A stored status page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredPage {
     pub id: StatusPageId,
     pub page: StatusPage,
-    /// Starts at 1. It is also the ETag.
+    /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
 }
 
-/// A stored post.
+/// A stored status page post.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredPost {
     pub page_id: StatusPageId,
     pub incident_id: Option<IncidentId>,
     pub post: Post,
-    /// Starts at 1. It is also the ETag.
+    /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
@@ -70,7 +70,7 @@ pub const STATUS_POSTS: Table<StoredPost> = Table {
     read: read_post,
 };
 
-/// The page with this name in its address, and its organisation.
+/// Looks up a page by the name in its URL, and returns it with its organisation ID.
 pub async fn by_name(
     tx: &mut Tx,
     name: &str,
@@ -80,7 +80,8 @@ pub async fn by_name(
     row.as_ref().map(read_owned).transpose()
 }
 
-/// The published page that has or had this name, and its organisation.
+/// Looks up a published page by its current or former name, and returns it with its organisation
+/// ID.
 pub async fn at_address(
     tx: &mut Tx,
     name: &str,
@@ -92,13 +93,13 @@ pub async fn at_address(
     Ok(found.filter(|(_, stored)| stored.page.published))
 }
 
-/// The page that has this host name.
+/// Returns the ID of the page that uses `host` as its custom domain.
 pub async fn at_host(tx: &mut Tx, host: &str) -> Result<Option<StatusPageId>, StoreError> {
     const SQL: &str = "SELECT id FROM status_pages WHERE host = $1";
     tx.fetch_optional(SQL, params![host]).await?.map(|row| row.get("id")).transpose()
 }
 
-/// The names of all published pages.
+/// Returns the names of all published pages.
 pub async fn published(tx: &mut Tx) -> Result<Vec<String>, StoreError> {
     const SQL: &str =
         "SELECT name FROM status_pages WHERE published OR published_with_password ORDER BY name";
@@ -106,13 +107,15 @@ pub async fn published(tx: &mut Tx) -> Result<Vec<String>, StoreError> {
     rows.iter().map(|row| row.get("name")).collect()
 }
 
-/// The names of pages with their own host, by host: the present one, then the former ones.
-/// Unpublished pages are included, because their host serves nothing else.
+/// Maps each custom domain to its page's current name, followed by any former names.
+///
+/// Unpublished pages are included, because a custom domain must not serve anything else.
 pub async fn hosts(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
     const SQL: &str = "SELECT p.name, p.host, f.name AS former FROM status_pages p
         LEFT JOIN former_page_names f ON f.organisation_id = p.organisation_id AND f.page_id = p.id
             AND NOT EXISTS (SELECT 1 FROM status_pages o WHERE o.name = f.name)
         WHERE p.host IS NOT NULL";
+
     let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for row in &tx.fetch_all(SQL, params![]).await? {
         let names = hosts.entry(row.get("host")?).or_insert(vec![row.get("name")?]);
@@ -121,7 +124,7 @@ pub async fn hosts(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreEr
     Ok(hosts)
 }
 
-/// The newest posts of a page that began at `since` or later.
+/// Returns a page's latest posts that started at or after `since`.
 pub async fn posts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -136,7 +139,7 @@ pub async fn posts(
     rows.iter().map(|row| read_post(row).map(|stored| stored.post)).collect()
 }
 
-/// Gives the posts of a page the new names of its parts.
+/// Updates a page's posts after its components are renamed.
 pub async fn rename_parts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -149,9 +152,11 @@ pub async fn rename_parts(
         WHERE organisation_id = $1 AND page_id = $2 FOR UPDATE";
     const UPDATE: &str = "UPDATE status_posts SET parts = $3, revision = revision + 1
         WHERE organisation_id = $1 AND id = $2";
+
     if renamed.is_empty() {
         return Ok(());
     }
+
     let sql = tx.for_update(PLAIN, LOCKING);
     for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
         let (id, before): (StatusPostId, Vec<String>) = (row.get("id")?, row.json("parts")?);
@@ -164,7 +169,7 @@ pub async fn rename_parts(
     Ok(())
 }
 
-/// Deletes a post.
+/// Deletes a post and its pending subscriber notifications.
 pub async fn delete_post(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -217,6 +222,7 @@ fn read_page(row: &Row) -> Result<StoredPage, StoreError> {
         maintenance: row.word("maintenance")?,
         ..StatusPage::default()
     };
+
     Ok(StoredPage {
         id: row.get("id")?,
         page: page.with_sections(row.json("parts")?),

@@ -1,4 +1,4 @@
-//! The messages that subscribers have yet to get.
+//! The queue of messages waiting to be sent to status page subscribers.
 
 use super::{Subscriber, read};
 use crate::params;
@@ -9,27 +9,28 @@ use hyperverge_control_core::status_page::{PageKey, SubscriberKind};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// An update of a post that a subscriber has yet to get.
+/// A status post update that is queued for one subscriber.
 #[derive(Debug, Clone)]
 pub struct Letter {
     pub subscriber: Subscriber,
     pub post_id: StatusPostId,
-    /// When the update was written, ms.
+    /// When the update was posted.
     pub said_at: Timestamp,
-    /// Attempts that were started.
+    /// Number of delivery attempts started.
     pub attempts: u32,
 }
 
-/// Messages that never wait for those of another queue.
+/// Identifies a message queue. Queues are processed independently, so that one cannot delay
+/// another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Queue {
     pub kind: SubscriberKind,
-    /// Whether the last attempt to their subscribers failed.
+    /// Whether this queue is for subscribers whose last delivery attempt failed.
     pub is_failing: bool,
 }
 
 impl Queue {
-    /// Every queue.
+    /// Every combination of subscriber kind and health.
     pub const ALL: [Self; 4] = [
         Self { kind: SubscriberKind::Email, is_failing: false },
         Self { kind: SubscriberKind::Email, is_failing: true },
@@ -38,7 +39,7 @@ impl Queue {
     ];
 }
 
-/// Adds a message about an update for every subscriber of the page.
+/// Queues a post update for every subscriber to the page.
 pub async fn tell(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -56,7 +57,7 @@ pub async fn tell(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The pages with due messages in a queue. The page that has waited longest comes first.
+/// Returns the pages with due messages in `queue`, most overdue first.
 pub async fn due(tx: &mut Tx, queue: Queue, now: Timestamp) -> Result<Vec<PageKey>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id FROM (
             SELECT p.organisation_id, p.id, (SELECT MIN(l.next_at) FROM status_letters l
@@ -89,8 +90,8 @@ macro_rules! claim_sql {
     };
 }
 
-/// Claims due messages of a page until `until`. Of several about one post, a subscriber gets the
-/// first one first.
+/// Claims a page's due messages until `lease_until`. Each subscriber receives a post's updates in
+/// order.
 pub async fn claim(
     tx: &mut Tx,
     keys: &Keys,
@@ -101,6 +102,7 @@ pub async fn claim(
     let sql = tx.for_update(claim_sql!(""), claim_sql!(" FOR UPDATE OF l SKIP LOCKED"));
     let values = params![now, until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
     let taken = tx.fetch_all(sql, values).await?;
+
     let ids: Vec<SubscriberId> =
         taken.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
     let sql = crate::among!(tx, "SELECT * FROM status_subscribers
@@ -110,6 +112,7 @@ pub async fn claim(
         let subscriber = read(keys, row)?;
         subscribers.insert(subscriber.id, subscriber);
     }
+
     let mut letters = Vec::with_capacity(taken.len());
     for row in &taken {
         let Some(subscriber) = subscribers.get(&row.get("subscriber_id")?) else { continue };
@@ -123,7 +126,7 @@ pub async fn claim(
     Ok(letters)
 }
 
-/// Postpones a message until `again`, or deletes it.
+/// Reschedules a message for `retry_at`, or deletes it if `retry_at` is `None`.
 pub async fn settle(
     tx: &mut Tx,
     letter: &Letter,
@@ -133,6 +136,7 @@ pub async fn settle(
         WHERE subscriber_id = $1 AND post_id = $2 AND said_at = $3";
     const ENDED: &str = "DELETE FROM status_letters
         WHERE subscriber_id = $1 AND post_id = $2 AND said_at = $3";
+
     let mut values = params![letter.subscriber.id, letter.post_id, letter.said_at];
     let sql = match again {
         Some(at) => {
@@ -144,8 +148,8 @@ pub async fn settle(
     tx.execute(sql, values).await.map(drop)
 }
 
-/// Moves a subscriber and its messages to the queue of failing subscribers, or back. Returns whether
-/// it was in the other one.
+/// Moves a subscriber and their messages into or out of the failing queue. Returns `true` if the
+/// queue changed.
 pub async fn set_failing(
     tx: &mut Tx,
     subscriber: &Subscriber,
@@ -155,6 +159,7 @@ pub async fn set_failing(
         WHERE organisation_id = $1 AND id = $2 AND is_failing <> $3";
     const LETTERS: &str = "UPDATE status_letters SET is_failing = $3
         WHERE organisation_id = $1 AND subscriber_id = $2";
+
     let values = params![subscriber.organisation_id, subscriber.id, is_failing];
     let is_moved = tx.execute(SUBSCRIBER, values.clone()).await? > 0;
     if is_moved {

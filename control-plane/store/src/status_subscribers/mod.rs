@@ -1,4 +1,5 @@
-//! Subscribers of status pages. Their addresses are encrypted, because a URL may contain a key.
+//! Storage for status page subscribers. Addresses are encrypted, because a webhook URL may contain
+//! credentials.
 
 mod letters;
 
@@ -12,7 +13,7 @@ use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::SubscriberKind;
 use hyperverge_control_core::time::Timestamp;
 
-/// Somebody who confirmed that they want updates.
+/// A confirmed subscriber to a status page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscriber {
     pub organisation_id: OrganisationId,
@@ -33,8 +34,11 @@ pub async fn add(tx: &mut Tx, keys: &Keys, new: &Subscriber) -> Result<(), Store
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Encrypts with `new` the address of each subscriber that `address` can read from its row. Returns
-/// how many there were, and the organisations and ids of the others.
+/// Re-encrypts subscriber addresses with `new_keys`, using `read_address` to obtain each plain text
+/// address.
+///
+/// Returns the number of rows updated, and the organisation and subscriber IDs for which no address
+/// was returned.
 pub async fn seal_all(
     tx: &mut Tx,
     new: &Keys,
@@ -44,6 +48,7 @@ pub async fn seal_all(
         ORDER BY organisation_id, id LIMIT 500";
     const WRITE: &str = "UPDATE status_subscribers SET address_hash = $3, sealed_address = $4
         WHERE organisation_id = $1 AND id = $2";
+
     let (mut after, mut changed, mut others) =
         ((OrganisationId::nil(), SubscriberId::nil()), 0, Vec::new());
     loop {
@@ -63,7 +68,7 @@ pub async fn seal_all(
     }
 }
 
-/// How many subscribers a page has.
+/// Returns the number of subscribers to a page.
 pub async fn count(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -75,7 +80,8 @@ pub async fn count(
     row.map_or(Ok(0), |row| row.get("found"))
 }
 
-/// Subscribers of all pages after the id `after`, the oldest first, with the names of their pages.
+/// Returns up to `limit` subscribers with their status page names, oldest first, starting after the
+/// ID `after`.
 pub async fn page(
     tx: &mut Tx,
     keys: &Keys,
@@ -91,7 +97,7 @@ pub async fn page(
     rows.iter().map(|row| Ok((read(keys, row)?, row.get("page")?))).collect()
 }
 
-/// Ends a subscription. Returns whether there was one.
+/// Deletes a subscriber and their pending messages. Returns whether the subscriber existed.
 pub async fn remove(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -105,14 +111,14 @@ pub async fn remove(
     Ok(tx.execute(SUBSCRIBER, params![organisation_id, id]).await? == 1)
 }
 
-/// The address in a row; `None` if `keys` cannot decrypt it.
+/// Decrypts the address in a subscriber row, returning `None` on failure.
 pub fn address(keys: &Keys, row: &Row) -> Option<String> {
     let place = sealed_address_place(row.get("organisation_id").ok()?, row.get("id").ok()?);
     let sealed: Vec<u8> = row.get("sealed_address").ok()?;
     String::from_utf8(keys.open_sealed(place.as_bytes(), &sealed).ok()?).ok()
 }
 
-/// The columns `organisation_id`, `id`, `address_hash` and `sealed_address`.
+/// Returns the values for the `organisation_id`, `id`, `address_hash` and `sealed_address` columns.
 fn sealed(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> {
     let Subscriber { organisation_id, id, page_id, address, .. } = subscriber;
     let hash = keys.hash(format!("subscribers/{page_id}").as_bytes(), address.as_bytes());
@@ -120,13 +126,13 @@ fn sealed(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> {
     params![organisation_id, id, hex::encode(hash), keys.seal(place.as_bytes(), address.as_bytes())]
 }
 
-/// The encryption binds an address to its subscriber.
+/// Returns the encryption context that binds an encrypted address to its subscriber.
 fn sealed_address_place(organisation_id: OrganisationId, id: SubscriberId) -> String {
     format!("subscriber/{organisation_id}/{id}")
 }
 
-/// A damaged address becomes the marker, so that the other subscribers are still listed and
-/// notified.
+/// Parses a subscriber row. An address that cannot be decrypted becomes a placeholder, so that
+/// other subscribers can still be listed and notified.
 fn read(keys: &Keys, row: &Row) -> Result<Subscriber, StoreError> {
     with(row, address(keys, row).unwrap_or_else(|| MARKER.to_owned()))
 }

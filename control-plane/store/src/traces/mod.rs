@@ -1,4 +1,5 @@
-//! Route traces, and the incidents that they belong to. `orders.rs` has their way to the agents.
+//! Storage for traceroutes and their links to incidents. The `orders` module dispatches them to
+//! agents.
 
 mod orders;
 mod sources;
@@ -16,7 +17,7 @@ use hyperverge_protocol::wire::TraceAnswer;
 use prost::Message;
 use std::collections::BTreeMap;
 
-/// A trace from one region.
+/// A traceroute from one region.
 #[derive(Debug, Clone)]
 pub struct Trace {
     pub id: TraceId,
@@ -29,7 +30,8 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// A new trace from `source`. If its agent cannot be asked, it has ended already.
+    /// Creates a traceroute from `source`. If the agent cannot run it, the trace is completed
+    /// immediately with the reason.
     pub fn new(id: TraceId, source: &TraceSource, now: Timestamp) -> Self {
         Self {
             id,
@@ -43,7 +45,7 @@ impl Trace {
     }
 }
 
-/// Stores a new trace. `request_id` is set if a person has asked for it.
+/// Stores a new trace. `request_id` is set for traces requested by a user.
 pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -54,6 +56,7 @@ pub async fn insert(
     const SQL: &str = "INSERT INTO traces (organisation_id, id, agent_id, region, address,
             request_id, asked_at, expires_at, answer, answered_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+
     let Trace { id, agent_id, region, address, asked_at, answered_at, path } = trace.clone();
     let answer = answered_at.map(|_| path.to_wire().encode_to_vec());
     let values = params![
@@ -71,7 +74,9 @@ pub async fn insert(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Makes `trace` the `number`th of its region in an incident. False if another scheduler was first.
+/// Links `trace` to an incident, using `number` as its sequence number within the region.
+///
+/// Returns `false` if another scheduler has already used that number.
 pub async fn attach(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -87,7 +92,7 @@ pub async fn attach(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// The traces of these incidents, by region and then the oldest first.
+/// Returns each incident's traces, ordered by region and then oldest first.
 pub async fn of_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -104,7 +109,7 @@ pub async fn of_incidents(
     Ok(found)
 }
 
-/// The traces of a person's request, by region.
+/// Returns the traces started by a user's request, ordered by region.
 pub async fn of_request(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -117,7 +122,7 @@ pub async fn of_request(
     rows.iter().map(|row| read(row, now)).collect()
 }
 
-/// How often people have asked after `since`.
+/// Returns the number of traceroute requests that users made after `since`.
 pub async fn requests(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -129,7 +134,7 @@ pub async fn requests(
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// Traces that are under way or have just ended.
+/// Returns the traces that are in progress or have just finished.
 pub async fn recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -141,7 +146,7 @@ pub async fn recent(
     tx.fetch_all(SQL, values).await?.iter().map(|row| read(row, now)).collect()
 }
 
-/// Whether all of them have ended.
+/// Returns `true` if none of the traces are pending.
 pub fn have_ended(traces: &[Trace]) -> bool {
     traces.iter().all(|trace| trace.path.end != PathEnd::Pending)
 }

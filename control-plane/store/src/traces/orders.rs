@@ -1,4 +1,4 @@
-//! The orders for traces, and their answers.
+//! Queues traceroute orders for agents and stores the results.
 
 use crate::confirmations::{OpenOrder, OrderKind};
 use crate::limits::{AGENT_INCIDENT_TRACES, AGENT_TRACES};
@@ -9,7 +9,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::Path;
 use prost::Message;
 
-/// An order that waits for its signature.
+/// A traceroute order that has not been signed yet.
 #[derive(Debug)]
 pub struct UnsignedTrace {
     pub organisation_id: OrganisationId,
@@ -18,8 +18,8 @@ pub struct UnsignedTrace {
     pub address: String,
 }
 
-/// Valid orders of every organisation that wait for a signature, as far as their agents have room.
-/// Those of people come first.
+/// Returns the unexpired orders that need signing across all organisations, up to each agent's
+/// concurrency limit. User requests take priority.
 pub async fn unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id, agent_id, address FROM (
             SELECT organisation_id, id, agent_id, address, request_id, envelope,
@@ -36,7 +36,7 @@ pub async fn unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>,
         .collect()
 }
 
-/// Stores the envelope of a signed order, unless another scheduler was first.
+/// Stores an order's signed envelope, unless another scheduler has already done so.
 pub async fn put_envelope(
     tx: &mut Tx,
     order: &UnsignedTrace,
@@ -48,7 +48,7 @@ pub async fn put_envelope(
     tx.execute(SQL, params![order.organisation_id, order.id, envelope, expires_at]).await.map(drop)
 }
 
-/// Signed orders that these agents have not answered.
+/// Returns the signed orders that the given agents have not yet completed.
 pub async fn open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,
@@ -64,7 +64,7 @@ pub async fn open_orders(
         .collect()
 }
 
-/// Stores an agent's first answer, if it was asked.
+/// Stores a traceroute result. Duplicate and unsolicited results are ignored.
 pub async fn answer(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Which monitors need traces, and who traces what for them.
+//! Finds the monitors that need a traceroute, and the agent and address to use in each region.
 
 use crate::{StoreError, Tx, assignments, results};
 use crate::{from_row, params};
@@ -9,32 +9,32 @@ use hyperverge_protocol::TRACE_CAPABILITY;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-/// A monitor with regions that are down because they cannot connect.
+/// A monitor that is down in at least one region because of connection failures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FailingMonitor {
     pub organisation_id: OrganisationId,
     pub monitor_id: MonitorId,
     pub regions: i64,
-    /// When the last of them began to fail.
+    /// When the most recently affected region started failing.
     pub since: Timestamp,
 }
 
-/// A region of a monitor, as its newest check shows it.
+/// A region from which a monitor's target can be traced, based on its latest check.
 #[derive(Debug, Clone)]
 pub struct TraceSource {
     pub region: String,
-    /// The agent that checks the monitor there.
+    /// The agent assigned to the monitor in this region.
     pub agent_id: String,
-    /// The address of the check, with the port.
+    /// The IP address and port that the latest check used.
     pub address: Option<String>,
-    /// Whether the check could not connect.
+    /// Whether the latest check failed to connect.
     pub is_failing: bool,
     pub is_online: bool,
     pub is_able: bool,
 }
 
 impl TraceSource {
-    /// Why its agent cannot get an order.
+    /// Returns why a traceroute cannot be run from this region, or `None` if it can.
     pub fn obstacle(&self) -> Option<&'static str> {
         match self {
             Self { is_online: false, .. } => Some("the agent is offline"),
@@ -45,7 +45,7 @@ impl TraceSource {
     }
 }
 
-/// The failing monitors of every organisation.
+/// Returns the monitors with connection failures, across all organisations.
 pub async fn failing(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, StoreError> {
     let sql = crate::among!(tx, "SELECT organisation_id, monitor_id, COUNT(*) AS regions,
             MAX(since) AS since
@@ -60,7 +60,8 @@ pub async fn failing(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, Sto
         .collect()
 }
 
-/// The regions that have checked the present revision of each of these monitors.
+/// Returns a trace source for each region that has checked a monitor's current revision, keyed by
+/// monitor ID.
 pub async fn sources(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -83,7 +84,8 @@ pub async fn sources(
     Ok(found)
 }
 
-/// The open incidents of these monitors besides those of certificates, each with its monitor.
+/// Maps the ID of each of the monitors' open incidents to its monitor ID, excluding certificate
+/// incidents.
 pub async fn open_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,7 +1,7 @@
-//! Copies the tables of a SQLite file into PostgreSQL.
+//! Copies a SQLite database into PostgreSQL.
 //!
-//! Tables, columns and their order come from the schema, so a new migration needs nothing here.
-//! A new type of column needs a line in `rows.rs`.
+//! The tables, columns and copy order are read from the schema, so new migrations need no changes
+//! here. A new column type must be added to `rows.rs`.
 
 mod rows;
 mod schema;

@@ -1,4 +1,5 @@
-//! Rows of both databases in the binary format of PostgreSQL's `COPY`, and their checksum.
+//! Encodes rows from either database in PostgreSQL's binary `COPY` format, and computes checksums
+//! over them.
 
 use super::TableSchema;
 use sha2::{Digest, Sha256};
@@ -9,7 +10,7 @@ use sqlx::{Row, ValueRef};
 pub(super) const HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
 pub(super) const TRAILER: &[u8] = b"\xff\xff";
 
-/// The types of columns, by their names in PostgreSQL.
+/// A supported column type, parsed from its PostgreSQL name.
 #[derive(Debug, Clone, Copy, strum::EnumString)]
 #[strum(serialize_all = "lowercase")]
 pub(super) enum ColumnType {
@@ -22,7 +23,8 @@ pub(super) enum ColumnType {
     Bytes,
 }
 
-/// The content of a table. It ignores the order of rows, which the two databases do not share.
+/// A checksum of a table's contents. It is independent of row order, which differs between the two
+/// databases.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Checksum {
     pub rows: u64,
@@ -46,7 +48,7 @@ pub(super) fn of_sqlite(table: &TableSchema, row: &SqliteRow) -> sqlx::Result<Ve
             ColumnType::Bigint => put(&row.try_get::<i64, _>(at)?.to_be_bytes()),
             ColumnType::Double => put(&row.try_get::<f64, _>(at)?.to_be_bytes()),
             ColumnType::Boolean => put(&[row.try_get::<bool, _>(at)?.into()]),
-            // PostgreSQL cannot store this character.
+            // Replace NUL characters, which PostgreSQL cannot store.
             ColumnType::Text => {
                 put(row.try_get::<&str, _>(at)?.replace('\0', "\u{fffd}").as_bytes())
             }
@@ -65,7 +67,7 @@ pub(super) fn of_postgres(row: &PgRow) -> sqlx::Result<Vec<u8>> {
 }
 
 fn field(out: &mut Vec<u8>, value: Option<&[u8]>) {
-    // No value of either database exceeds 1 GiB.
+    // The length fits in an `i32`, because both databases limit values to 1 GiB.
     out.extend(value.map_or(-1, |bytes| bytes.len() as i32).to_be_bytes());
     out.extend_from_slice(value.unwrap_or_default());
 }

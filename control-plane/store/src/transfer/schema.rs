@@ -3,10 +3,10 @@
 use super::rows::ColumnType;
 use sqlx::{AssertSqlSafe, PgConnection};
 
-/// Name, type, and whether a sequence numbers it.
+/// A column's name, its type, and whether it is backed by a sequence.
 type Column = (String, ColumnType, bool);
 
-/// A table that both databases have.
+/// The schema of a table that exists in both databases.
 #[derive(Debug)]
 pub struct TableSchema {
     pub name: String,
@@ -14,13 +14,16 @@ pub struct TableSchema {
 }
 
 impl TableSchema {
-    /// The quoted columns, each after `prefix`.
+    /// Returns the comma-separated, quoted column names, each preceded by `prefix`.
     pub(super) fn column_list(&self, prefix: &str) -> String {
         let names = self.columns.iter().map(|(name, ..)| format!("{prefix}{}", quoted(name)));
         names.collect::<Vec<_>>().join(", ")
     }
 
-    /// Reads all rows. Without the prefix, SQLite would take a missing column for a text.
+    /// Returns a query that selects all rows.
+    ///
+    /// Columns are qualified with a table alias, because SQLite would otherwise treat a missing
+    /// column as a string literal.
     pub(super) fn select(&self) -> AssertSqlSafe<String> {
         AssertSqlSafe(format!("SELECT {} FROM {} t", self.column_list("t."), quoted(&self.name)))
     }
@@ -30,7 +33,8 @@ pub(super) fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// The tables with these names. Each comes after those that its foreign keys refer to.
+/// Loads the schemas of the named tables, ordered so that each table follows the tables that it
+/// references.
 pub(super) async fn tables(
     server: &mut PgConnection,
     names: &[String],
@@ -47,8 +51,10 @@ pub(super) async fn tables(
         JOIN pg_attribute a ON a.attrelid = c.id
         WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
         ORDER BY c.depth, t.relname, a.attnum";
+
     let rows: Vec<(String, String, String, bool)> =
         sqlx::query_as(SQL).bind(names).fetch_all(server).await?;
+
     let mut tables = Vec::new();
     for rows in rows.chunk_by(|a, b| a.0 == b.0) {
         let columns = rows.iter().map(|(_, name, kind, is_numbered)| {

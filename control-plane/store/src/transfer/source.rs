@@ -1,4 +1,4 @@
-//! The SQLite file of a copy. It is opened only for reading.
+//! Read-only access to the SQLite database being copied.
 
 use super::schema::quoted;
 use super::{Checksum, TableSchema, rows};
@@ -16,14 +16,14 @@ impl Source {
         SqliteConnectOptions::new().filename(file).read_only(true).connect().await.map(Self)
     }
 
-    /// Whether it has exactly the migrations of this program.
+    /// Returns `true` if the database's applied migrations exactly match this binary's.
     pub async fn is_of_this_version(&mut self) -> sqlx::Result<bool> {
         const SQL: &str = "SELECT version FROM _sqlx_migrations ORDER BY version";
         let applied: Vec<i64> = sqlx::query_scalar(SQL).fetch_all(&mut self.0).await?;
         Ok(migrator::sqlite().iter().map(|migration| migration.version).eq(applied))
     }
 
-    /// A number that changes when another process writes to the file.
+    /// Returns a counter that changes whenever another process writes to the database.
     pub async fn data_version(&mut self) -> sqlx::Result<i64> {
         sqlx::query_scalar("PRAGMA data_version").fetch_one(&mut self.0).await
     }

@@ -1,6 +1,7 @@
-//! The PostgreSQL database of a copy.
+//! The PostgreSQL database that receives a copy.
 //!
-//! It has the table `unfinished_copy` until the copy is verified. No control plane starts with it.
+//! An `unfinished_copy` table exists until the copy has been verified, which prevents control
+//! planes from starting.
 
 use super::schema::{self, quoted};
 use super::{Checksum, Source, TableSchema, rows};
@@ -19,7 +20,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// Connects, and changes nothing.
+    /// Connects to the database without modifying it.
     pub async fn connect(urls: &str) -> Result<Self, StoreError> {
         let servers = postgres_urls::servers(urls).map_err(StoreError::Open)?;
         let options = writable_postgres(&servers).await;
@@ -29,7 +30,7 @@ impl Target {
         Ok(Self { options, server })
     }
 
-    /// Whether it has an installation that somebody may use.
+    /// Returns `true` if the database already contains a usable installation.
     pub async fn is_installed(&mut self) -> sqlx::Result<bool> {
         const TABLES: &str = "SELECT to_regclass('organisations') IS NOT NULL
             AND to_regclass('unfinished_copy') IS NULL";
@@ -38,14 +39,14 @@ impl Target {
             && sqlx::query_scalar(ROWS).fetch_one(&mut self.server).await?)
     }
 
-    /// Its encoding, and whether this user may create tables.
+    /// Returns the database's encoding and whether the current user may create tables.
     pub async fn properties(&mut self) -> sqlx::Result<(String, bool)> {
         const SQL: &str = "SELECT current_setting('server_encoding'),
             COALESCE(has_schema_privilege(current_schema(), 'CREATE'), FALSE)";
         sqlx::query_as(SQL).fetch_one(&mut self.server).await
     }
 
-    /// Creates the tables, and marks the database as unfinished.
+    /// Runs the migrations and marks the database as an unfinished copy.
     pub async fn begin(&mut self) -> Result<(), StoreError> {
         const SQL: &str = "CREATE TABLE IF NOT EXISTS unfinished_copy ()";
         migrations::run(&self.options).await?;
@@ -53,7 +54,7 @@ impl Target {
         Ok(())
     }
 
-    /// Those of the named tables that it has, in the order in which they can be copied.
+    /// Returns the schemas of the named tables that exist, in dependency order.
     pub async fn tables(&mut self, names: &[String]) -> sqlx::Result<Vec<TableSchema>> {
         schema::tables(&mut self.server, names).await
     }
@@ -67,8 +68,10 @@ impl Target {
         Ok(checksum)
     }
 
-    /// Replaces the rows of a table in one transaction, and empties the tables that refer to it.
-    /// Calls `progress` with the number of rows so far. Returns the checksum of the source.
+    /// Replaces a table's rows in one transaction, and truncates any tables that reference it.
+    ///
+    /// Calls `on_progress` with the number of rows copied so far. Returns the checksum of the
+    /// source rows.
     pub async fn copy(
         &mut self,
         source: &mut Source,
@@ -78,6 +81,7 @@ impl Target {
         let (name, columns) = (quoted(&table.name), table.column_list(""));
         let mut tx = self.server.begin().await?;
         sqlx::raw_sql(AssertSqlSafe(format!("TRUNCATE {name} CASCADE"))).execute(&mut *tx).await?;
+
         let statement = format!("COPY {name} ({columns}) FROM STDIN (FORMAT binary)");
         let mut copy = tx.copy_in_raw(&statement).await?;
         let (mut message, mut checksum) = (rows::HEADER.to_vec(), Checksum::default());
@@ -90,6 +94,7 @@ impl Target {
                 progress(checksum.rows);
             }
         }
+
         message.extend(rows::TRAILER);
         copy.send(message).await?;
         copy.finish().await?;
@@ -97,7 +102,7 @@ impl Target {
         Ok(checksum)
     }
 
-    /// Lets sequences continue after the copied numbers, and gives the planner its statistics.
+    /// Advances the table's sequences past the copied values, and updates planner statistics.
     pub async fn prepare(&mut self, table: &TableSchema) -> sqlx::Result<()> {
         let name = quoted(&table.name);
         for (column, ..) in table.columns.iter().filter(|(.., is_numbered)| *is_numbered) {
@@ -111,7 +116,7 @@ impl Target {
         sqlx::raw_sql(analyse).execute(&mut self.server).await.map(drop)
     }
 
-    /// From now on, control planes can use the database.
+    /// Marks the copy as complete, so that control planes can use the database.
     pub async fn finish(mut self) -> sqlx::Result<()> {
         sqlx::raw_sql("DROP TABLE unfinished_copy").execute(&mut self.server).await?;
         self.server.close().await

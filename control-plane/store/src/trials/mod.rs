@@ -1,4 +1,4 @@
-//! Trial checks of monitors that are not saved: who asked, and what the agents answered.
+//! Storage for trials, which are test runs of unsaved monitors, and for their results.
 
 mod orders;
 pub mod previews;
@@ -13,7 +13,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use orders::seal;
 use std::collections::BTreeSet;
 
-/// A trial to store.
+/// A test run to insert.
 #[derive(Debug)]
 pub struct NewTrial<'a> {
     pub organisation_id: OrganisationId,
@@ -21,24 +21,25 @@ pub struct NewTrial<'a> {
     pub asked_by: UserId,
     pub asked_at: Timestamp,
     pub expires_at: Timestamp,
-    /// The test that it belongs to, and the ms that an agent has from the signature on.
+    /// For automated tests, the test ID and how long the agent has to respond once the order is
+    /// signed.
     pub test: Option<(TrialId, TimeDelta)>,
-    /// Whether the agents also send the answers that they get.
+    /// Whether agents should also send a preview of the target's response.
     pub preview: bool,
-    /// The specification as the order contains it.
+    /// The monitor specification to include in the order.
     pub spec_json: &'a str,
 }
 
-/// The order for one region, and its answer.
+/// The result of a test run in one region.
 #[derive(Debug)]
 pub struct TrialAnswer {
     pub region: String,
     pub agent_id: String,
-    /// Wire `ResultRow`, as the agent sent it.
+    /// The wire-encoded `ResultRow` sent by the agent, or `None` if it has not responded.
     pub answer: Option<Vec<u8>>,
 }
 
-/// How many trials a person has asked for after `since`.
+/// Returns the number of interactive test runs that a user requested after `since`.
 pub async fn recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -51,7 +52,7 @@ pub async fn recent(
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// How many monitors the tests of an organisation have checked after `since`.
+/// Returns the number of monitors that the organisation's automated tests ran after `since`.
 pub async fn recently_tested(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -63,7 +64,7 @@ pub async fn recently_tested(
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// The trials of a test that may still get an answer.
+/// Returns the IDs of a test's runs that are still waiting for a result.
 pub async fn unanswered(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -76,7 +77,7 @@ pub async fn unanswered(
     rows.iter().map(|row| row.get("id")).collect()
 }
 
-/// Deletes trials whose orders have all expired before `old`.
+/// Deletes test runs whose orders all expired before `cutoff`.
 pub async fn forget(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -87,7 +88,7 @@ pub async fn forget(
     tx.execute(SQL, params![organisation_id, old]).await.map(drop)
 }
 
-/// Stores an order for each of `agents` (region and agent).
+/// Queues a test run, with one order for each `(region, agent ID)` in `agents`.
 pub async fn ask(
     tx: &mut Tx,
     keys: &Keys,
@@ -98,6 +99,7 @@ pub async fn ask(
         "INSERT INTO trials (organisation_id, id, agent_id, region, asked_by, asked_at,
             expires_at, is_signed, sealed_order, test_id, wait_ms, wants_preview)
         VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11)";
+
     let (test_id, wait_ms) = new.test.unzip();
     for (region, agent_id) in agents {
         let sealed = seal(keys, new.organisation_id, new.id, agent_id, new.spec_json.as_bytes());
@@ -119,7 +121,7 @@ pub async fn ask(
     Ok(())
 }
 
-/// Stores an agent's first answer, if it was asked.
+/// Stores an agent's result. Returns `false` if it is a duplicate or was not requested.
 pub async fn answer(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -132,7 +134,7 @@ pub async fn answer(
     Ok(tx.execute(SQL, params![organisation_id, id, agent_id, row]).await? == 1)
 }
 
-/// The orders of a trial and their answers, by the regions' names.
+/// Returns a test run's result for each region, ordered by region name.
 pub async fn answers(
     tx: &mut Tx,
     organisation_id: OrganisationId,

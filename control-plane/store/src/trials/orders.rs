@@ -1,7 +1,7 @@
-//! The queue of trial orders: they wait for a signature, and then for their agent.
+//! The queue of test run orders, which are first signed and then sent to their agent.
 //!
-//! An order may contain secrets, so it is stored encrypted: first the specification, then the
-//! signed envelope.
+//! An order may contain secrets, so it is always stored encrypted: as a specification before
+//! signing, and as an envelope afterwards.
 
 use crate::confirmations::{OpenOrder, OrderKind};
 use crate::limits::{AGENT_TEST_TRIALS, AGENT_TRIALS};
@@ -11,7 +11,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// An order that waits for its signature.
+/// A test run order that has not been signed yet.
 #[derive(Debug)]
 pub struct UnsignedTrial {
     pub organisation_id: OrganisationId,
@@ -23,8 +23,10 @@ pub struct UnsignedTrial {
     pub preview: bool,
 }
 
-/// Valid orders of every organisation that wait for a signature, as far as their agents have room.
-/// Those of people come before those of tests.
+/// Returns the unexpired orders that need signing across all organisations, up to each agent's
+/// concurrency limit.
+///
+/// Interactive requests take priority over automated tests.
 pub async fn unsigned(
     tx: &mut Tx,
     keys: &Keys,
@@ -39,6 +41,7 @@ pub async fn unsigned(
             AND t.agent_id = q.agent_id
         WHERE t.is_signed = 0 AND (q.place <= $3 OR t.test_id IS NULL AND q.place <= $4)
         ORDER BY q.place LIMIT $2";
+
     let rows = tx.fetch_all(SQL, params![now, limit, AGENT_TEST_TRIALS, AGENT_TRIALS]).await?;
     rows.iter()
         .map(|row| {
@@ -62,7 +65,7 @@ pub async fn unsigned(
         .collect()
 }
 
-/// Stores the envelope of a signed order, unless another scheduler was first.
+/// Stores an order's signed envelope. Returns `false` if another scheduler signed it first.
 pub async fn put_envelope(
     tx: &mut Tx,
     keys: &Keys,
@@ -76,7 +79,7 @@ pub async fn put_envelope(
     Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, sealed, *expires_at]).await? == 1)
 }
 
-/// Signed orders that these agents have not answered.
+/// Returns the signed orders that the given agents have not yet completed.
 pub async fn open_orders(
     tx: &mut Tx,
     keys: &Keys,

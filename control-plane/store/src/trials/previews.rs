@@ -1,5 +1,6 @@
-//! The previews of a trial, on their way from the gateway to the API. They are encrypted, and
-//! deleted when the request ends.
+//! Passes response previews for test runs from the gateway to the API.
+//!
+//! Previews are encrypted at rest and deleted when the API request finishes.
 
 use crate::params;
 use crate::{StoreError, Tx};
@@ -8,7 +9,7 @@ use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_protocol::wire::Preview;
 use prost::Message;
 
-/// Stores the preview of an agent, if somebody waits for it.
+/// Stores an agent's preview, provided that a request is still waiting for it.
 pub async fn put(
     tx: &mut Tx,
     keys: &Keys,
@@ -23,7 +24,7 @@ pub async fn put(
     tx.execute(SQL, params![organisation, id, agent, sealed]).await.map(drop)
 }
 
-/// The preview of an agent, if it has sent one that can be read.
+/// Returns an agent's preview, or `None` if it is missing or cannot be decoded.
 pub async fn get(
     tx: &mut Tx,
     keys: &Keys,
@@ -41,8 +42,10 @@ pub async fn get(
     Ok(plain.and_then(|plain| Preview::decode(plain.as_slice()).ok()))
 }
 
-/// Deletes the previews of a trial, and refuses later ones. The results go too, because their samples
-/// have a part of the body. An empty one still marks its order as answered.
+/// Deletes a test run's previews, and rejects any that arrive later.
+///
+/// Results are cleared too, because they contain samples of the response body. They are set to
+/// empty rather than `NULL` so that the orders still count as complete.
 pub async fn delete(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,4 +1,4 @@
-//! The life of an agent's rows.
+//! Tests for agent enrolment, sessions and liveness.
 
 use crate::at;
 use crate::fleet::small_fleet;
@@ -41,10 +41,12 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
                 agents::begin_session(&mut tx, organisation, id, &hello, at(100)).await.unwrap()
             );
         }
+
         assert!(!report(&mut tx, (id, old), Some(TimeDelta::ZERO), None, at(200)).await);
         assert!(report(&mut tx, (id, new), Some(TimeDelta::from_millis(7)), None, at(300)).await);
         assert!(!report(&mut tx, (id, old), None, Some(1), at(400)).await);
         assert!(report(&mut tx, (id, new), None, Some(9), at(400)).await);
+
         let agent = agents::find(&mut tx, id).await.unwrap().unwrap();
         assert_eq!((agent.region.as_str(), agent.host_name.as_str()), ("region-0", "renamed"));
         assert_eq!(
@@ -54,6 +56,7 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
         assert_eq!((agent.accepted_version, agent.session_id), (Some(9), Some(new)));
         assert_eq!(agent.capabilities, ["probe:http"]);
         assert_eq!(agent.state, AgentState::Enrolled);
+
         let filter = agents::AgentFilter { states: vec![AgentState::Enrolled], region: None };
         let listed = agents::list(&mut tx, organisation, &filter, Some(id), 10).await.unwrap();
         assert_eq!(listed.iter().map(|a| &a.id).collect::<Vec<_>>(), [&fleet.agents[1]]);
@@ -72,6 +75,7 @@ async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
             let id = &fleet.agents[index];
             assert!(agents::set_state(&mut tx, organisation, id, state, "why").await.unwrap());
         }
+
         let revoked = &fleet.agents[0];
         assert!(
             !agents::set_state(&mut tx, organisation, revoked, quarantined, "x").await.unwrap()
@@ -83,6 +87,7 @@ async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
                 (fleet.agents[1].clone(), AgentState::Quarantined)
             ]
         );
+
         let session_id = new_id();
         assert!(!report(&mut tx, (revoked, session_id), Some(TimeDelta::ZERO), None, at(1)).await);
         let agent = agents::find(&mut tx, revoked).await.unwrap().unwrap();
@@ -104,10 +109,12 @@ async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one()
                 agents::raise_complete_through(&mut tx, &[(id, at(through))], at(latest)).await;
             assert_eq!(raised.unwrap() == 1, moved, "{through} of {latest}");
         }
+
         let lanes = agents::lock_lanes(&mut tx, vec![id.clone(), "other".into()]).await.unwrap();
         let locked = lanes[&(id.clone(), 1)];
         assert_eq!((locked.next_number, locked.state), (1, AgentState::Enrolled));
         assert_eq!(lanes.len(), 2);
+
         let batch = Batch {
             lane: 1,
             number: 1,

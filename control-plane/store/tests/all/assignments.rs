@@ -1,4 +1,4 @@
-//! Assignments and the sets made of them.
+//! Tests for assignments and assignment sets.
 
 use crate::at;
 use crate::fleet::{insert_region, small_fleet};
@@ -66,6 +66,7 @@ async fn one_current_assignment_in_a_region_and_the_past_is_kept() {
             0
         );
         assignments::assign(&mut tx, organisation, std::slice::from_ref(&second)).await.unwrap();
+
         let ids = vec![monitor, new_id()];
         let held = assignments::held_by(&mut tx, organisation, region, ids.clone()).await.unwrap();
         let spans = held[agent].iter().map(|one| (one.assigned.first_slot, one.assigned.last_slot));
@@ -91,6 +92,7 @@ async fn an_agent_can_get_back_what_it_never_began() {
             let held = Assignment { agent_id: holder.to_owned(), ..far.clone() };
             assignments::assign(&mut tx, organisation, std::slice::from_ref(&held)).await.unwrap();
         }
+
         let current = assignments::current_of(&mut tx, organisation, vec![monitor]).await.unwrap();
         assert_eq!(current, std::slice::from_ref(&far));
         let twice = assignments::assign(&mut tx, organisation, std::slice::from_ref(&far)).await;
@@ -111,10 +113,12 @@ async fn a_sets_version_only_rises() {
             parts: parts.iter().map(|part| part.to_vec()).collect(),
             issued_at: at(1_000 + version),
         };
+
         let mut tx = store.begin().await.unwrap();
         let due =
             assignments::due_for_renewal(&mut tx, organisation, at(0), at(1_006)).await.unwrap();
         assert_eq!(due, fleet.agents, "an agent without a set gets one");
+
         let keys = keys();
         let large = set(5, &[b"one", b"two", b"three"]);
         assert!(assignments::put_set(&mut tx, &keys, organisation, agent, &large).await.unwrap());
@@ -122,6 +126,7 @@ async fn a_sets_version_only_rises() {
             assignments::newest_set(&mut tx, &keys, organisation, agent, 0).await.unwrap(),
             Some(large)
         );
+
         let small = set(6, &[b"four"]);
         assert!(assignments::put_set(&mut tx, &keys, organisation, agent, &small).await.unwrap());
         assert!(
@@ -139,6 +144,7 @@ async fn a_sets_version_only_rises() {
             assignments::set_versions(&mut tx, fleet.agents.clone()).await.unwrap(),
             [(agent.to_owned(), 6)]
         );
+
         let due = assignments::due_for_renewal(&mut tx, organisation, at(1_005), at(1_006))
             .await
             .unwrap();
@@ -183,6 +189,7 @@ async fn a_monitor_that_changes_while_it_is_planned_stays_to_be_planned() {
         }
         let read = assignments::unplanned(&mut tx, organisation, 10).await.unwrap();
         assert_eq!(read.len(), 2);
+
         assignments::add_unplanned(&mut tx, organisation, &[(twice, 2)]).await.unwrap();
         assignments::remove_unplanned(&mut tx, organisation, &read).await.unwrap();
         let left = assignments::unplanned(&mut tx, organisation, 10).await.unwrap();

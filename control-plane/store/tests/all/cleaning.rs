@@ -1,4 +1,4 @@
-//! The first start removes the secrets that the second released version stored in plain text.
+//! Tests that upgrading removes the secrets that the second release stored in plain text.
 
 use crate::at;
 use crate::fleet::{SmallFleet, small_fleet};
@@ -21,7 +21,7 @@ const KEY: &str = "pl4nted0123456789abcdef012345678";
 const HOOK: &str = "https://example.com/hook?token=pl4nted";
 const MESSAGE: &str = "step 2, out: `a == b` is false: a is \"pl4nted\u{2026}\"";
 
-/// Every column that has a copy.
+/// Selects every column that may contain a copy of a secret.
 const TEXTS: &str = "SELECT open_spec AS text FROM monitors
     UNION ALL SELECT open_spec FROM monitor_revisions UNION ALL SELECT changes FROM audit_log
     UNION ALL SELECT key_hash FROM heartbeats UNION ALL SELECT log FROM heartbeat_reports
@@ -29,7 +29,7 @@ const TEXTS: &str = "SELECT open_spec AS text FROM monitors
     UNION ALL SELECT message FROM region_states UNION ALL SELECT regions FROM incidents
     UNION ALL SELECT evidence FROM incident_events UNION ALL SELECT notice FROM deliveries";
 
-/// Each takes the organisation, an id, and a text.
+/// The insert statements below each take an organisation ID, a row ID and a string value.
 const AUDIT: &str =
     "INSERT INTO audit_log VALUES ($1, $2, 1, $2, '', '', 'created', 'monitor', '', '', $3)";
 const JOB: &str =
@@ -61,7 +61,7 @@ fn flow() -> MonitorSpec {
     MonitorSpec::from_json(flow.to_string().as_bytes()).unwrap()
 }
 
-/// Returns the series of the flow.
+/// Inserts a plain text secret into every affected table, and returns the flow monitor's series ID.
 async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: MonitorId, message: &str) -> i64 {
     let (organisation_id, region_id) = (fleet.organisation_id, fleet.regions[0]);
     monitors::insert(tx, keys, organisation_id, id, &flow(), at(1)).await.unwrap();
@@ -72,6 +72,7 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: MonitorId, mess
     ] {
         tx.execute(sql, params![serde_json::to_string(&flow()).unwrap()]).await.unwrap();
     }
+
     let steps = json!({ "flow.steps": [null, flow().flow.steps] }).to_string();
     let quote = &*json!({ "regions": [{ "message": message }] }).to_string();
     for (sql, text) in [
@@ -87,6 +88,7 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: MonitorId, mess
     ] {
         tx.execute(sql, params![organisation_id, id, text]).await.unwrap();
     }
+
     let agent_id = fleet.agents[0].clone();
     let sample = Some(br#"{"token":"pl4nted"}"#.to_vec());
     let row =
@@ -100,6 +102,7 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: MonitorId, mess
     }]);
     let series = series::find_or_add(tx, organisation_id, id, region_id).await.unwrap();
     segments::put(tx, series, PackedDay::new(0, &day)).await.unwrap();
+
     let origin = Origin {
         organisation_id,
         region_id,
@@ -112,7 +115,7 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: MonitorId, mess
     series
 }
 
-/// How many texts there are, and how many of them have a secret.
+/// Returns the number of stored values checked, and the number that still contain the secret.
 async fn texts(tx: &mut Tx, series: i64) -> (usize, usize) {
     let rows = tx.fetch_all(TEXTS, params![]).await.unwrap();
     let mut texts: Vec<String> = rows.iter().map(|row| row.get("text").unwrap()).collect();
@@ -136,12 +139,14 @@ async fn first_start_cleans_every_copy_and_keeps_the_secrets_in_use() {
         assert_eq!(texts(&mut tx, series).await, (13, 0));
         let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
         assert_eq!(monitor.whole_spec(&keys, organisation).unwrap(), flow());
+
         let sealed = "SELECT revision FROM monitor_revisions WHERE sealed_spec IS NOT NULL";
         let sealed = tx.fetch_all(sealed, params![]).await.unwrap();
         assert_eq!(
             sealed.iter().map(|row| row.get("revision").unwrap()).collect::<Vec<i64>>(),
             [2]
         );
+
         assert_eq!(heartbeats::by_key(&mut tx, KEY).await.unwrap(), Some((organisation, id)));
         assert_eq!(
             heartbeats::key(&mut tx, &keys, (organisation, id)).await.unwrap().unwrap(),
@@ -165,7 +170,9 @@ async fn steps_in_the_background_remove_what_targets_answered() {
         while let Some(step) = sealing::RedactionStep::read(&mut tx).await.unwrap() {
             step.write(&mut tx).await.unwrap();
         }
-        // Six texts had the message. The others are for the first start.
+
+        // The six values that quoted the message are redacted. The other seven are handled by the
+        // startup migration.
         assert_eq!(texts(&mut tx, series).await, (13, 7));
         let day = segments::get(&mut tx, series, 0).await.unwrap().unwrap();
         let row = tx.fetch_optional("SELECT sample FROM checks", params![]).await.unwrap().unwrap();

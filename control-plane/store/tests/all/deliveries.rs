@@ -1,4 +1,4 @@
-//! The outbox: claimed once, in order, by lease and fence.
+//! Tests for the notification outbox: exclusive claims, ordering, leases and fencing.
 
 use crate::at;
 use hyperverge_control_base::clock;
@@ -251,6 +251,7 @@ async fn an_opening_that_may_have_arrived_is_sent_again_before_the_end() {
         let end = outbox.one(at(5_002)).await.unwrap();
         assert_eq!(end.delivery.id, resolved);
         assert!(!end.delivery.notice.opening_included);
+
         let mut tx = outbox.store.read().await.unwrap();
         let opening = deliveries::opening_of(&mut tx, &end.delivery).await.unwrap();
         assert_eq!(opening.map(|opening| opening.id), Some(opened));
@@ -319,6 +320,7 @@ async fn resent_letters_keep_their_order() {
             assert!(deliveries::replay(&mut tx, outbox.organisation, id, at(200)).await.unwrap());
         }
         tx.commit().await.unwrap();
+
         for id in [opening, end] {
             let claimed = outbox.one(at(200)).await.unwrap();
             assert_eq!(claimed.delivery.id, id);
@@ -360,6 +362,7 @@ async fn many_claimers_take_each_delivery_once() {
             all.insert(outbox.put(incident, 1, NoticeKind::Opened, at(100)).await);
             outbox.put(incident, 2, NoticeKind::Resolved, at(1_000_000)).await;
         }
+
         let claimers = (0..8).map(|_| async {
             let mut mine = Vec::new();
             let mut idle = 0;
@@ -372,6 +375,7 @@ async fn many_claimers_take_each_delivery_once() {
             }
             mine
         });
+
         let taken: Vec<DeliveryId> =
             futures_util::future::join_all(claimers).await.into_iter().flatten().collect();
         assert_eq!(taken.len(), all.len());

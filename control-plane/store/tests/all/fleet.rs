@@ -1,18 +1,18 @@
-//! A small fleet for the stories of the aggregates that need one.
+//! A fixture for tests that need an organisation with regions and agents.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_store::agents::{self, NewAgent};
 use hyperverge_control_store::{Store, Tx, params};
 
-/// An organisation with regions and an agent in each.
+/// An organisation with one agent per region.
 pub(crate) struct SmallFleet {
     pub organisation_id: OrganisationId,
     pub regions: Vec<RegionId>,
     pub agents: Vec<String>,
 }
 
-/// Makes an organisation with `count` regions `region-0`… and an agent in each.
+/// Creates an organisation with `count` regions, named `region-0` and so on, each with one agent.
 pub(crate) async fn small_fleet(store: &Store, count: usize) -> SmallFleet {
     let organisation_id = clock::new_id();
     let mut tx = store.begin().await.unwrap();
@@ -23,6 +23,7 @@ pub(crate) async fn small_fleet(store: &Store, count: usize) -> SmallFleet {
     )
     .await
     .unwrap();
+
     let mut fleet = SmallFleet { organisation_id, regions: Vec::new(), agents: Vec::new() };
     for index in 0..count {
         let region_id = insert_region(&mut tx, organisation_id, &format!("region-{index}")).await;

@@ -1,4 +1,4 @@
-//! Groups: a lead has one of each kind, the newest come first, and what was none goes.
+//! Tests for opening, reopening, listing and closing incident groups.
 
 use crate::at;
 use hyperverge_control_base::clock;
@@ -25,7 +25,7 @@ fn group(lead: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
     }
 }
 
-/// An open incident of a monitor, in this group.
+/// Inserts an open monitor incident, optionally in a group, and returns its ID.
 async fn incident(tx: &mut Tx, organisation: OrganisationId, group: Option<GroupId>) -> IncidentId {
     let (id, monitor): (IncidentId, MonitorId) = (clock::new_id(), clock::new_id());
     let sql = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
@@ -47,6 +47,7 @@ async fn a_lead_takes_its_group_up_again_and_has_a_quiet_one_beside_it() {
         assert_eq!(groups::insert(&mut tx, organisation, &quiet).await.unwrap(), quiet.id);
         let loud = group(lead, at(2));
         assert_eq!(groups::insert(&mut tx, organisation, &loud).await.unwrap(), loud.id);
+
         groups::close(&mut tx, organisation, vec![loud.id], at(200)).await.unwrap();
         let again =
             StoredGroup { newest_started_at: at(3), opened_at: at(300), ..group(lead, at(3)) };
@@ -68,24 +69,29 @@ async fn the_newest_come_first_and_what_is_over_is_found() {
         for one in [&old, &new, &unnotified] {
             groups::insert(&mut tx, organisation, one).await.unwrap();
         }
+
         let first = groups::open(&mut tx, organisation, 1).await.unwrap();
         assert_eq!(first[0].id, new.id);
+
         let member = incident(&mut tx, organisation, None).await;
         groups::set_members(&mut tx, organisation, [(member, Some(old.id))].into()).await.unwrap();
         let announced = [(member, Announcement { at: at(1), finding: Finding::Down })].into();
         incidents::announce(&mut tx, organisation, &announced).await.unwrap();
         let listed = incident(&mut tx, organisation, Some(new.id)).await;
         let unnotified_one = incident(&mut tx, organisation, Some(unnotified.id)).await;
+
         let over = |found: Vec<StoredGroup>| found.iter().map(|one| one.id).collect::<Vec<_>>();
         let found = over(groups::over(&mut tx, organisation, 9).await.unwrap());
         assert_eq!(found, [new.id], "who is only listed keeps no group that people were told of");
+
         let newest = incidents::open_and_failing(&mut tx, organisation, at(0), 2).await.unwrap();
         let newest: Vec<IncidentId> = newest.iter().map(|one| one.id).collect();
         assert_eq!(newest, [unnotified_one, listed], "the newest are not cut off");
         let first = incidents::these(&mut tx, organisation, vec![member]).await.unwrap();
         assert_eq!(first[0].id, member);
 
-        // One that nobody was told of and nobody is in goes; what people were told of stays.
+        // Closing deletes an empty group that never sent a notification, but keeps a group that
+        // did.
         groups::set_members(&mut tx, organisation, [(unnotified_one, None)].into()).await.unwrap();
         let both = vec![new.id, unnotified.id];
         groups::close(&mut tx, organisation, both, at(400)).await.unwrap();

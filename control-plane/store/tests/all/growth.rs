@@ -1,11 +1,11 @@
-//! Every table has a rule of retention, or a reason why it needs none.
+//! Checks that every table has a retention rule or a documented exemption.
 
 use crate::support::schema::columns;
 use hyperverge_control_store::retention;
 use hyperverge_test_servers::back_ends::on_both;
 use std::collections::BTreeSet;
 
-/// Reasons, each with its tables.
+/// Tables that need no retention rule, as `(reason, space-separated table names)`.
 const WITHOUT_RULE: &[(&str, &str)] = &[
     ("compaction deletes them", "bands checks detectors results segments series summaries"),
     ("a fixed number of rows", "installation key_fingerprints leases upgrades"),

@@ -1,4 +1,4 @@
-//! One key, one answer.
+//! Tests for idempotency keys.
 
 use crate::at;
 use hyperverge_control_base::clock;
@@ -9,7 +9,7 @@ use hyperverge_test_servers::back_ends::on_both;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// Claims, and answers 201; whether it was this one's to answer.
+/// Tries to claim the key and store an HTTP 201 response. Returns `true` if the claim succeeded.
 async fn answer(store: Store, organisation: OrganisationId, body: String) -> bool {
     let mut tx = store.begin().await.unwrap();
     if !idempotency::claim(&mut tx, organisation, "key", vec![1], at(10)).await.unwrap() {
@@ -28,6 +28,7 @@ async fn of_many_at_once_one_answers_and_all_find_its_answer() {
         let won = futures_util::future::join_all(racing).await;
         assert_eq!(won.iter().filter(|won| **won).count(), 1);
         let index = won.iter().position(|won| *won).unwrap();
+
         let mut tx = store.read().await.unwrap();
         let found = idempotency::find(&mut tx, organisation, "key").await.unwrap().unwrap();
         assert_eq!((found.status, found.body), (201, format!("body {index}")));
@@ -50,10 +51,12 @@ async fn a_key_is_free_again_when_its_work_was_undone_or_a_day_has_passed() {
             }
             mine.unwrap()
         };
+
         assert!(claim(at(10), false).await);
         assert!(claim(at(10), true).await);
         assert!(!claim(at(10) + DAY_MS, true).await);
         assert!(claim(at(11) + DAY_MS, true).await);
+
         let mut tx = store.begin().await.unwrap();
         let table = retention::table("idempotency_keys").unwrap();
         assert_eq!(retention::forget(&mut tx, table, at(12) + DAY_MS, 10).await.unwrap(), 1);

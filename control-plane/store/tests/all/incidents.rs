@@ -1,4 +1,4 @@
-//! One incident from its opening to its end, through the evaluation that writes it.
+//! Tests the incident lifecycle, from opening to resolution, by running monitor evaluation.
 
 use crate::at;
 use crate::fleet::{SmallFleet, small_fleet};
@@ -135,12 +135,14 @@ async fn quiet_then_wide_then_over() {
         assert!(
             !incidents::acknowledge(&mut tx, organisation, wide.id, somebody, at(1)).await.unwrap()
         );
+
         heal(&mut tx, &fleet, monitor).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(55_000)).await.intents, 1);
         let over = only(&mut tx, &fleet).await;
         assert_eq!((over.state, over.resolved_at), (IncidentState::Resolved, Some(at(55_000))));
         assert_eq!((over.verdict, over.scope), (Verdict::Down, Scope::Global), "its worst");
         assert_eq!(over.acknowledged_by, Some(somebody));
+
         let recorded = self::waiting(&mut tx, &fleet).await;
         let recorded: Vec<_> = recorded.iter().map(|intent| (intent.kind, intent.quiet)).collect();
         let (resolved, opened) = (NoticeKind::Resolved, NoticeKind::Opened);
@@ -175,11 +177,13 @@ async fn a_monitor_that_ends_resolves_its_incident_with_a_notice() {
         let none =
             evaluation::end(&mut tx, organisation, monitor, &spec, Ending::Disabled, at(51_000));
         assert_eq!(none.await.unwrap().intents, 0);
+
         for region in 0..3 {
             fail(&mut tx, &fleet, monitor, region, at(40_000)).await;
         }
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         tx.execute("UPDATE incidents SET paged = TRUE", params![]).await.unwrap();
+
         let ended =
             evaluation::end(&mut tx, organisation, monitor, &spec, Ending::Deleted, at(53_000));
         assert_eq!(ended.await.unwrap().intents, 1);
@@ -200,7 +204,7 @@ async fn second_outage_of_open_incident_notifies_again() {
             fail(&mut tx, &fleet, monitor, region, at(40_000)).await;
         }
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
-        // What the correlator does with it.
+        // Simulate the correlator sending the opening notification.
         let incident_id = only(&mut tx, &fleet).await.id;
         let outcome = "queued for delivery".to_owned();
         let settled =
@@ -247,13 +251,14 @@ async fn silence_opens_and_resolves_nothing() {
     .await;
 }
 
-/// What waits to be told, the first due first.
+/// Returns the pending notification intents, ordered by due time.
 async fn waiting(tx: &mut Tx, fleet: &SmallFleet) -> Vec<Intent> {
     let waiting = intents::waiting(tx, fleet.organisation_id, 9).await.unwrap();
     waiting.into_iter().map(|one| one.intent).collect()
 }
 
-/// One upstream, many monitors: what opens, goes on and is over in one transaction.
+/// Simulates a shared upstream failure, where one transaction opens, updates and resolves different
+/// incidents.
 #[tokio::test]
 async fn many_change_at_once_each_in_its_own_way() {
     on_both(async |store| {
@@ -263,16 +268,19 @@ async fn many_change_at_once_each_in_its_own_way() {
         for _ in 1..4 {
             all.push(assigned_monitor(&mut tx, &fleet, 1).await);
         }
+
         for monitor in &all[..3] {
             fail(&mut tx, &fleet, *monitor, 0, at(40_000)).await;
         }
         fail(&mut tx, &fleet, all[2], 1, at(41_000)).await;
         let turned = evaluate_all(&mut tx, &fleet, &all, at(52_000)).await;
         assert_eq!((turned.opened.len(), turned.intents, turned.verdicts), (3, 3, 4));
+
         heal(&mut tx, &fleet, all[0]).await;
         fail(&mut tx, &fleet, all[1], 1, at(45_000)).await;
         fail(&mut tx, &fleet, all[3], 2, at(46_000)).await;
         evaluate_all(&mut tx, &fleet, &all, at(53_000)).await;
+
         let incidents = incidents::page(&mut tx, organisation, &Filter::default(), None, 9).await;
         let mut stand: Vec<_> = incidents
             .unwrap()
@@ -292,6 +300,7 @@ async fn many_change_at_once_each_in_its_own_way() {
                 (3, Verdict::Up, 1, None, at(46_000)),
             ]
         );
+
         let kinds = waiting(&mut tx, &fleet).await;
         assert_eq!(kinds.iter().filter(|one| !one.quiet).count(), 2, "one widened, one began so");
         let rows = states::rows(&mut tx, organisation, all).await.unwrap();

@@ -1,4 +1,4 @@
-//! Page intents: one an event, due in order, settled once.
+//! Tests for scheduling, postponing and completing notification intents.
 
 use crate::at;
 use hyperverge_control_base::clock;
@@ -29,6 +29,7 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
             due_at: at(600),
             ..opened.clone()
         };
+
         let mut tx = store.begin().await.unwrap();
         assert!(intents::insert(&mut tx, &opened).await.unwrap());
         let twice = Intent { due_at: at(1), ..opened.clone() };

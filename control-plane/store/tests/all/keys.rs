@@ -1,9 +1,9 @@
-//! Keys for the tests of the store.
+//! Encryption keys for store tests.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 
-/// For what is sealed, in tests that open nothing.
+/// Generates a fresh set of random keys.
 pub(crate) fn keys() -> Keys {
     Keys::generate(&mut clock::rng())
 }

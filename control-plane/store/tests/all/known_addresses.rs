@@ -1,4 +1,4 @@
-//! Networks that an account signed in from: bounded, its own, and gone with it.
+//! Tests for the per-user list of known sign-in networks.
 
 use crate::at;
 use hyperverge_control_base::clock;
@@ -37,11 +37,13 @@ async fn the_network_used_longest_ago_is_forgotten_first() {
                 .await
                 .unwrap();
         };
+
         remember(&mut tx, &bob, 0, at(1)).await;
         for n in 0..limits::KNOWN_ADDRESSES {
             remember(&mut tx, &ann, n, at(n)).await;
         }
         assert!(knows(&mut tx, &ann, 0).await && knows(&mut tx, &ann, 1).await);
+
         remember(&mut tx, &ann, 0, at(1_000)).await;
         remember(&mut tx, &ann, 1_000, at(1_001)).await;
         assert!(knows(&mut tx, &ann, 0).await, "used again");

@@ -1,4 +1,4 @@
-//! One holder at a time, and a fence that tells a late one that it was replaced.
+//! Tests that leases are exclusive and that fencing tokens detect a replaced holder.
 
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::OrganisationId;

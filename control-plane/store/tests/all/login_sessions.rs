@@ -1,4 +1,4 @@
-//! Refresh tokens: good once, in families that end together.
+//! Tests for single-use refresh tokens and token family revocation.
 
 use crate::at;
 use hyperverge_control_base::clock;
@@ -31,6 +31,7 @@ async fn signed_in(tx: &mut Tx) -> LoginSession {
         revoked_at: None,
         client: None,
     };
+
     login_sessions::insert(tx, &session, hash_of(&session)).await.unwrap();
     session
 }
@@ -85,6 +86,7 @@ async fn somebody_stands_until_the_family_ends_or_the_organisation_is_another() 
         let LoginSession { organisation, user, family, .. } = session;
         let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
         assert_eq!(standing.unwrap(), Some((Role::Editor, 3)));
+
         for (organisation, user, family) in [
             (other.organisation, user, family),
             (organisation, other.user, family),
@@ -93,12 +95,14 @@ async fn somebody_stands_until_the_family_ends_or_the_organisation_is_another() 
             let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
             assert_eq!(standing.unwrap(), None);
         }
+
         login_sessions::end_family(&mut tx, other.organisation, family, NOW).await.unwrap();
         let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
         assert!(standing.unwrap().is_some(), "another organisation cannot end it");
         login_sessions::end_family(&mut tx, organisation, family, NOW).await.unwrap();
         let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
         assert_eq!(standing.unwrap(), None);
+
         let table = retention::table("sessions").unwrap();
         assert_eq!(
             retention::forget(&mut tx, table, EXPIRES + TimeDelta::MILLISECOND, 10).await.unwrap(),

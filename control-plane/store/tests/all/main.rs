@@ -1,4 +1,5 @@
-//! The store's contract. Tests use `back_ends::on_both`, so that they cover both databases.
+//! Integration tests for the store. They use `back_ends::on_both` to run against both SQLite and
+//! PostgreSQL.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

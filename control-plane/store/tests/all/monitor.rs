@@ -1,4 +1,4 @@
-//! A monitor with an assignment in each region of a small fleet.
+//! A fixture that creates a monitor assigned to every region of a test fleet.
 
 use crate::at;
 use crate::fleet::SmallFleet;
@@ -10,10 +10,10 @@ use hyperverge_control_store::assignments::{self, Assignment};
 use hyperverge_control_store::{Tx, agents, monitors};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// Slot k is due at k seconds.
+/// A one-second check interval, so that slot `k` is due at `k` seconds.
 pub(crate) const INTERVAL_MS: TimeDelta = TimeDelta::from_secs(1);
 
-/// Stores a monitor of every region, assigned from `first_slot` on.
+/// Inserts a monitor and assigns it to every region, starting at `first_slot`.
 pub(crate) async fn assigned_monitor(
     tx: &mut Tx,
     fleet: &SmallFleet,
@@ -26,6 +26,7 @@ pub(crate) async fn assigned_monitor(
     );
     let spec = MonitorSpec::from_json(json.as_bytes()).unwrap();
     monitors::insert(tx, &keys(), fleet.organisation_id, id, &spec, at(1)).await.unwrap();
+
     for (region_id, agent_id) in fleet.regions.iter().zip(&fleet.agents) {
         let assignment = Assignment {
             monitor_id: id,
@@ -48,7 +49,7 @@ pub(crate) async fn assigned_monitor(
     id
 }
 
-/// Every agent has reported up to `through`.
+/// Marks every agent as having reported all results up to `watermark`.
 pub(crate) async fn reported(tx: &mut Tx, fleet: &SmallFleet, through: Timestamp) {
     for agent in &fleet.agents {
         agents::raise_complete_through(tx, &[(agent, through)], Timestamp::MAX).await.unwrap();

@@ -1,4 +1,4 @@
-//! Monitors and their revisions.
+//! Tests for monitors and their revisions.
 
 use crate::at;
 use crate::keys::keys;
@@ -34,6 +34,7 @@ async fn a_monitor_keeps_every_specification_it_had_beyond_its_end() {
         let made = monitors::lock(&mut tx, organisation, id).await.unwrap().unwrap();
         assert_eq!((made.revision, made.created_at, made.updated_at), (1, at(5), at(5)));
         assert_eq!((made.verdict.as_str(), made.scope), ("unknown", None));
+
         let changed = spec("b", &["eu-west"]);
         monitors::replace(&mut tx, &keys(), organisation, id, 2, &changed, at(6)).await.unwrap();
         let present = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
@@ -45,7 +46,8 @@ async fn a_monitor_keeps_every_specification_it_had_beyond_its_end() {
         assert!(monitors::existed(&mut tx, organisation, id).await.unwrap());
         assert!(!monitors::existed(&mut tx, clock::new_id(), id).await.unwrap());
         assert_eq!(revisions(&mut tx, id).await, [(1, false), (2, false), (3, true)]);
-        // Its name is free again.
+
+        // The deleted monitor's name can be reused.
         monitors::insert(
             &mut tx,
             &keys(),
@@ -75,6 +77,7 @@ async fn names_are_unique_in_an_organisation_and_pages_go_by_them() {
             .await
             .unwrap();
         tx.commit().await.unwrap();
+
         let mut tx = store.begin().await.unwrap();
         let taken = spec("a", &["*"]);
         let again =
@@ -110,6 +113,7 @@ async fn only_monitors_whose_list_names_a_region_name_it() {
                 .await
                 .unwrap();
         }
+
         let naming = monitors::naming_region(&mut tx, organisation, "eu-west").await.unwrap();
         assert_eq!(naming.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
         let naming = monitors::naming_region(&mut tx, organisation, "eu").await.unwrap();

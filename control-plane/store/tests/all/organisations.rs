@@ -1,4 +1,4 @@
-//! Organisations, people, and the one who came first.
+//! Tests for organisations, users and first-user registration.
 
 use crate::at;
 use hyperverge_control_base::clock;
@@ -18,7 +18,7 @@ fn user(email: &str) -> User {
     }
 }
 
-/// Whether this one became the owner.
+/// Tries to register the installation's first user. Returns `true` if this user became the owner.
 async fn register(store: Store, email: String) -> bool {
     let owner = user(&email);
     let mut tx = store.begin().await.unwrap();
@@ -41,6 +41,7 @@ async fn of_many_who_register_at_once_one_is_first() {
         let racing = (0..8).map(|n| register(store.clone(), format!("u{n}@example.com")));
         let won = futures_util::future::join_all(racing).await;
         assert_eq!(won.iter().filter(|won| **won).count(), 1);
+
         let mut tx = store.read().await.unwrap();
         assert!(organisations::is_installed(&mut tx).await.unwrap());
         let index = won.iter().position(|won| *won).unwrap();

@@ -1,4 +1,4 @@
-//! Regions, and the tokens that let agents into them.
+//! Tests for regions and enrolment tokens.
 
 use crate::at;
 use crate::fleet::small_fleet;
@@ -40,6 +40,7 @@ async fn a_retired_region_is_known_but_not_listed() {
         let region = regions::get(&mut tx, organisation, first).await.unwrap().unwrap();
         assert_eq!((region.name.as_str(), region.agents), ("region-0", 1));
         assert!(region.first_agent_at.is_some());
+
         let (agent, state) = (&fleet.agents[0], AgentState::Revoked);
         agents::set_state(&mut tx, organisation, agent, state, "gone").await.unwrap();
         regions::set_retired(&mut tx, organisation, first, Some(at(9))).await.unwrap();
@@ -48,6 +49,7 @@ async fn a_retired_region_is_known_but_not_listed() {
         let listed = regions::page(&mut tx, organisation, "", 10).await.unwrap();
         assert_eq!(listed.iter().map(|r| r.name.as_str()).collect::<Vec<_>>(), ["region-1"]);
         assert_eq!(regions::count(&mut tx, organisation).await.unwrap(), 1);
+
         regions::set_retired(&mut tx, organisation, first, None).await.unwrap();
         assert_eq!(regions::count(&mut tx, organisation).await.unwrap(), 2);
         let elsewhere = regions::get(&mut tx, clock::new_id(), first).await.unwrap();
@@ -82,6 +84,7 @@ async fn a_token_is_found_by_its_hash_spent_once_and_listed_without_it() {
             tokens::insert(&mut tx, organisation, token).await.unwrap();
             ids.push(id);
         }
+
         assert_eq!(tokens::count_open(&mut tx, organisation, at(99)).await.unwrap(), 3);
         assert_eq!(tokens::count_open(&mut tx, organisation, at(100)).await.unwrap(), 0);
         let found = tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap();

@@ -1,4 +1,4 @@
-//! The first commit wins a slot; history reads newest first.
+//! Tests for result deduplication and pagination.
 
 use crate::at;
 use crate::fleet::{SmallFleet, small_fleet};
@@ -47,6 +47,7 @@ async fn a_slot_is_stored_once_whoever_sends_it() {
         let more: Vec<_> = (160..180).map(|slot| result(monitor, slot)).collect();
         assert_eq!(results::insert(&mut tx, &origin(&fleet, 0), &more).await.unwrap(), 9);
         assert_eq!(results::insert(&mut tx, &origin(&fleet, 1), &more).await.unwrap(), 20);
+
         let twice = [result(monitor, 500), result(monitor, 500)];
         assert_eq!(results::insert(&mut tx, &first, &twice).await.unwrap(), 1);
         let confirmation = NewResult { burst_id: new_id(), burst_index: 1, ..result(monitor, 500) };
@@ -54,6 +55,7 @@ async fn a_slot_is_stored_once_whoever_sends_it() {
         assert_eq!(results::insert(&mut tx, &first, &[]).await.unwrap(), 0);
         let batches = [(&first, &rows[..5]), (&origin(&fleet, 1), &rows[..3])];
         assert_eq!(results::insert_all(&mut tx, &batches).await.unwrap(), [0, 3]);
+
         let missed =
             NewMissed { monitor_id: monitor, revision: 1, first_slot: 3, last_slot: 9, reason: 1 };
         for _ in 0..2 {
@@ -91,11 +93,13 @@ async fn every_column_comes_back_and_pages_follow_each_other() {
             details: Some(vec![0, 255, 7]),
             ..result(monitor, 9)
         };
+
         let organisation = fleet.organisation_id;
         for region in [0, 1] {
             let rows = [result(monitor, 7), result(monitor, 8), full.clone()];
             results::insert(&mut tx, &origin(&fleet, region), &rows).await.unwrap();
         }
+
         let mut seen = Vec::new();
         let mut before = None;
         loop {
@@ -106,6 +110,7 @@ async fn every_column_comes_back_and_pages_follow_each_other() {
             seen.extend(page);
         }
         assert_eq!(seen.iter().map(|r| r.slot).collect::<Vec<_>>(), [9, 9, 8, 8, 7, 7]);
+
         let one = results::page(&mut tx, organisation, monitor, Some("region-1"), None, 9).await;
         let one = one.unwrap();
         assert_eq!(one.iter().map(|r| r.slot).collect::<Vec<_>>(), [9, 8, 7]);

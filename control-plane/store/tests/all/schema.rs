@@ -1,4 +1,4 @@
-//! Both back ends have the same tables with the same columns.
+//! Tests for transaction behaviour and schema invariants on both databases.
 
 use crate::support::schema::columns;
 use hyperverge_control_core::ids::OrganisationId;
@@ -17,13 +17,16 @@ async fn what_is_not_committed_did_not_happen_and_a_taken_key_says_so() {
         let now = tx.now().await.unwrap();
         assert_eq!(tx.execute(INSERT, params![id, "one", now]).await.unwrap(), 1);
         drop(tx);
+
         let mut tx = store.begin().await.unwrap();
         assert_eq!(tx.execute(INSERT, params![id, "two", now]).await.unwrap(), 1);
         tx.commit().await.unwrap();
+
         let mut tx = store.begin().await.unwrap();
         let taken = tx.execute(INSERT, params![id, "three", now]).await;
         assert!(matches!(taken, Err(StoreError::Conflict)), "{taken:?}");
         drop(tx);
+
         let mut tx = store.read().await.unwrap();
         let row = tx
             .fetch_optional("SELECT name, created_at FROM organisations", params![])

@@ -1,4 +1,4 @@
-//! Secrets at rest: encrypted in every copy, also those that an older version stored.
+//! Tests that secrets are encrypted at rest, including secrets stored by older releases.
 
 use crate::at;
 use crate::fleet::small_fleet;
@@ -24,7 +24,7 @@ fn spec() -> MonitorSpec {
     MonitorSpec::from_json(json.to_string().as_bytes()).unwrap()
 }
 
-/// Every value of the tables that hold copies, as text.
+/// Returns the concatenated contents of every column that may hold a secret.
 async fn stored(tx: &mut Tx) -> String {
     let mut all = String::new();
     for (sql, columns) in [
@@ -38,6 +38,7 @@ async fn stored(tx: &mut Tx) -> String {
             all += &String::from_utf8_lossy(&sealed.unwrap_or_default());
         }
     }
+
     let sql = "SELECT sealed_payload FROM assignment_set_parts";
     for row in tx.fetch_all(sql, params![]).await.unwrap() {
         all += &String::from_utf8_lossy(&row.get::<Vec<u8>>("sealed_payload").unwrap());
@@ -61,13 +62,14 @@ async fn no_copy_of_a_secret_is_readable() {
     .await;
 }
 
-/// As the first released version stored it.
+/// Stores a monitor, channel and assignment set with plain text secrets, as the first release did.
 async fn plant(store: &Store, keys: &Keys) -> Planted {
     let fleet = small_fleet(store, 1).await;
     let (organisation, agent) = (fleet.organisation_id, fleet.agents[0].clone());
     let id = clock::new_id();
     let mut tx = store.begin().await.unwrap();
     monitors::insert(&mut tx, keys, organisation, id, &spec(), at(1)).await.unwrap();
+
     let config = ChannelConfig::Webhook(WebhookConfig {
         url: format!("https://example.com/in?token={PLANTED}"),
     });
@@ -89,10 +91,12 @@ async fn plant(store: &Store, keys: &Keys) -> Planted {
         time_zone: None,
     };
     channels::insert(&mut tx, &channel).await.unwrap();
+
     let parts = vec![PLANTED.as_bytes().to_vec()];
     let set =
         StoredSet { version: 1, content_hash: vec![], envelope: vec![], parts, issued_at: at(1) };
     assignments::put_set(&mut tx, keys, organisation, &agent, &set).await.unwrap();
+
     let json = serde_json::to_string(&spec()).unwrap();
     for sql in [
         "UPDATE monitors SET open_spec = $1, sealed_spec = NULL",
@@ -125,6 +129,7 @@ async fn what_an_older_version_stored_is_encrypted_once_and_stays_the_same() {
         let was = plant(&store, &keys).await;
         assert_eq!(sealing::seal_stored(&store, &keys).await.unwrap(), 4);
         assert_eq!(sealing::seal_stored(&store, &keys).await.unwrap(), 0);
+
         let mut tx = store.begin().await.unwrap();
         let stored = stored(&mut tx).await;
         assert!(stored.contains("__redacted__") && !stored.contains(PLANTED), "{stored}");

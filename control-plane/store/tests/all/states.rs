@@ -1,4 +1,4 @@
-//! Rows of regions that are not steadily up, and what people are shown.
+//! Tests for region states, verdicts and the monitor overview.
 
 use crate::at;
 use crate::fleet::small_fleet;
@@ -54,6 +54,7 @@ async fn a_row_is_written_over_and_removed() {
             }),
             ..down(3)
         };
+
         for row in [down(2), unknown] {
             states::put_row(&mut tx, organisation, monitor, region, &row).await.unwrap();
             let rows = states::rows(&mut tx, organisation, vec![monitor]).await.unwrap();
@@ -75,7 +76,9 @@ async fn only_what_is_unsteady_is_looked_at() {
         for _ in 0..4 {
             ids.push(assigned_monitor(&mut tx, &fleet, 1).await);
         }
-        // The first is new and so not up; the second has a row here, the third elsewhere.
+
+        // Monitor 0 stays `unknown`. Monitor 1 is failing in `region`, and monitor 2 in
+        // `other_region`.
         for id in &ids[1..] {
             for state in states::lock(&mut tx, organisation, vec![*id]).await.unwrap() {
                 let up = MonitorState { verdict: Verdict::Up, ..state };
@@ -88,6 +91,7 @@ async fn only_what_is_unsteady_is_looked_at() {
         let unsteady =
             states::unsteady(&mut tx, organisation, here, ids.clone(), at(0)).await.unwrap();
         assert_eq!(unsteady, ids[..2]);
+
         reported(&mut tx, &fleet, at(50_000)).await;
         let nil = MonitorId::nil();
         let fresh = at(20_000)..=at(50_000);
@@ -109,6 +113,7 @@ async fn only_what_is_unsteady_is_looked_at() {
             states::nth_after(&mut tx, organisation, ids[0], 2).await.unwrap(),
             Some(ids[2])
         );
+
         for other in [at(50_001)..=at(80_000), at(20_000)..=at(49_999)] {
             let all = states::due_for_evaluation(
                 &mut tx,
@@ -135,6 +140,7 @@ async fn the_overview_shows_every_seat_with_its_newest_result() {
         let monitor = assigned_monitor(&mut tx, &fleet, 1).await;
         reported(&mut tx, &fleet, at(60_000)).await;
         states::put_row(&mut tx, organisation, monitor, fleet.regions[1], &down(60)).await.unwrap();
+
         let origin = Origin {
             organisation_id: organisation,
             region_id: fleet.regions[0],
@@ -156,6 +162,7 @@ async fn the_overview_shows_every_seat_with_its_newest_result() {
             ..NewResult::default()
         };
         results::insert(&mut tx, &origin, &[result]).await.unwrap();
+
         let shown =
             states::monitor_regions(&mut tx, organisation, monitor, at(61_000)).await.unwrap();
         let shown = shown.unwrap();
@@ -175,9 +182,11 @@ async fn the_overview_shows_every_seat_with_its_newest_result() {
         assert_eq!(shown.items[1].reason.as_deref(), Some("connect_refused"));
         assert_eq!(shown.items[1].since, Some(at(60_000)));
         assert_eq!(shown.items[2].last_result_at, None);
+
         let later = states::overview(&mut tx, organisation, &[monitor], at(200_000)).await.unwrap();
         assert!(later[0].items.iter().all(|item| item.state == RegionState::Unknown));
         assert_eq!(later[0].items[0].reason.as_deref(), Some("silent"));
+
         let revised = "UPDATE monitors SET revision = 2";
         tx.execute(revised, params![]).await.unwrap();
         let revised =

@@ -1,4 +1,5 @@
-//! What deleted rows left in a SQLite file is overwritten, beside writers, and nothing else is.
+//! Tests that leftover data from deleted SQLite rows is overwritten without affecting live data or
+//! concurrent writers.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{Overwritten, Store, params};
@@ -9,7 +10,8 @@ use uuid::Uuid;
 
 const PIECE: Duration = Duration::from_millis(20);
 
-/// Writes rows at random places of an index until all is overwritten; how many.
+/// Inserts rows with random keys until the overwrite finishes, and returns the number of rows
+/// inserted.
 async fn write_meanwhile(store: &Store, others: &mut Remains) -> u64 {
     const INSERT: &str = "INSERT INTO written VALUES ($1, $2)";
     let mut written = 0;

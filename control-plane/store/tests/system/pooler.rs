@@ -1,4 +1,4 @@
-//! PgBouncer in transaction mode may stand between, from the first migration on.
+//! Tests that the store, including migrations, works through PgBouncer in transaction mode.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
@@ -10,19 +10,21 @@ use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 use tokio::net::UnixStream;
 
-/// A running PgBouncer; ended when dropped.
+/// A PgBouncer process that is killed on drop.
 struct Pooler {
     process: Child,
     dir: TempDir,
 }
 
 impl Pooler {
-    /// In front of the database of `url`, on a socket in a folder of its own.
+    /// Starts PgBouncer for the database at `url`, listening on a Unix socket in a temporary
+    /// directory.
     fn before(url: &url::Url) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let place = dir.path().display();
-        // It does not run as root.
+        // PgBouncer won't run as root, so make the directory writable by an unprivileged user.
         std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o777)).unwrap();
+
         let (host, port) = (url.host_str().unwrap(), url.port().unwrap());
         let (user, password) = (url.username(), url.password().unwrap());
         let name = url.path().trim_start_matches('/');
@@ -33,6 +35,7 @@ impl Pooler {
         );
         let file = dir.path().join("pgbouncer.ini");
         std::fs::write(&file, configuration).unwrap();
+
         let mut command = Command::new("pgbouncer");
         if rustix::process::geteuid().is_root() {
             command.args(["--user", "nobody"]);
@@ -61,10 +64,12 @@ async fn a_pooler_in_transaction_mode_may_stand_between() {
     while UnixStream::connect(pooler.dir.path().join(".s.PGSQL.6432")).await.is_err() {
         tokio::task::yield_now().await;
     }
-    // Two replicas that migrate at once, and then share three connections.
+
+    // Start two replicas that migrate concurrently and then share three server connections.
     let url = pooler.url();
     let (first, second) = tokio::join!(Store::open(&url), Store::open(&url));
     let (first, second) = (first.unwrap(), second.unwrap());
+
     let write = async |store: &Store| {
         for _ in 0..20 {
             let mut tx = store.begin().await.unwrap();
@@ -84,7 +89,9 @@ async fn a_pooler_in_transaction_mode_may_stand_between() {
     tokio::join!(write(&first), write(&first), write(&second), write(&second));
     first.close().await;
     second.close().await;
-    // More starts than the pool has connections. Each leaves its session as `pg_dump` does.
+
+    // Restart more times than there are pooled connections, leaving an empty `search_path` each
+    // time as `pg_dump` does.
     for _ in 0..8 {
         let store = Store::open(&url).await.unwrap();
         write(&store).await;

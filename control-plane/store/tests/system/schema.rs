@@ -1,4 +1,4 @@
-//! The SQLite and PostgreSQL migrations produce the same schema.
+//! Checks that the SQLite and PostgreSQL migrations produce the same schema.
 
 use crate::support::schema::columns;
 use hyperverge_test_servers::back_ends::{on_postgres, sqlite_store};

@@ -1,4 +1,7 @@
-//! Free pages: the leaves of the freelist hold old content, its trunks hold it behind their list.
+//! Zeroes leftover data in the freelist.
+//!
+//! Leaf pages retain all of their old content, and trunk pages retain it after their list of
+//! leaves.
 
 use super::pages;
 use super::{Found, Limit};
@@ -6,13 +9,15 @@ use crate::{StoreError, Tx};
 use hyperverge_control_core::sqlite_file::{Layout, Trunk, clear};
 use std::slice::from_ref;
 
-/// Pages that are overwritten between two looks at the clock.
+/// Number of pages overwritten between deadline checks.
 const CHUNK: usize = 64;
 
-/// Looks at the trunks before `place`, counted from the end of the list, until one has remains.
+/// Scans trunk pages from the end of the freelist, skipping the first `cursor`, until it finds
+/// leftover data.
 pub(super) async fn look(tx: &mut Tx, place: u32, limit: Limit) -> Result<Found, StoreError> {
     let (layout, _) = pages::layout(tx).await?;
     let trunks = pages::trunks(tx).await?;
+
     let mut found = Found::default();
     for (trunk, place) in trunks.iter().rev().zip(1..).skip(place as usize) {
         let Some((mut page, read)) = trunk_page(tx, &layout, *trunk).await? else { continue };
@@ -30,16 +35,17 @@ pub(super) async fn look(tx: &mut Tx, place: u32, limit: Limit) -> Result<Found,
     Ok(found)
 }
 
-/// Overwrites the remains of the last trunks in `work` and of the pages they list.
+/// Pops trunk pages from `dirty_pages`, and zeroes the leftover data in each trunk and its leaves.
 pub(super) async fn overwrite(
     tx: &mut Tx,
     work: &mut Vec<u32>,
     limit: Limit,
 ) -> Result<u64, StoreError> {
     let (layout, _) = pages::layout(tx).await?;
-    // One that was taken from the list since the look may hold anything.
+    // Skip trunks that have left the freelist since the scan, because they may now hold live data.
     let trunks = pages::trunks(tx).await?;
     work.retain(|trunk| trunks.contains(trunk));
+
     let mut overwritten = 0;
     while let Some(trunk) = work.last() {
         if let Some((mut page, read)) = trunk_page(tx, &layout, *trunk).await? {
@@ -60,7 +66,7 @@ pub(super) async fn overwrite(
     Ok(overwritten)
 }
 
-/// All pages that are free, in order, but for the trunks themselves.
+/// Returns the sorted page numbers of all freelist leaves.
 pub(super) async fn leaves(tx: &mut Tx, layout: &Layout) -> Result<Vec<u32>, StoreError> {
     let trunks = pages::trunks(tx).await?;
     let trunks = pages::read(tx, &trunks).await?;

@@ -1,12 +1,14 @@
-//! Overwrites the unused bytes of the file with zeros, while other transactions run.
+//! Zeroes unused bytes in the database file while other transactions continue to run.
 //!
-//! A look reads pages in a short snapshot and finds those with remains. A turn reads them again in a writing
-//! transaction and overwrites a few. `control-plane/core/src/sqlite_file/` decides which bytes are unused.
+//! The work alternates between two phases. A scan uses a short read snapshot to find pages that
+//! contain leftover data. A write transaction then re-reads a few of those pages and overwrites
+//! them. `control-plane/core/src/sqlite_file/` determines which bytes are unused.
 //!
-//! Each kind of page has two passes. SQLite can swap neighbouring pages, and their unused bytes with them. Such bytes
-//! may move from a page that a pass has not reached to one that it has.
+//! Each kind of page gets two passes, because SQLite can swap neighbouring pages and so move
+//! leftover data into a page that has already been processed.
 //!
-//! `upkeep.position` holds the pass in its high half, as an index of [`PASSES`], and the place in its low half.
+//! `upkeep.position` stores the index into [`PASSES`] in its upper 32 bits, and the cursor within
+//! that pass in its lower 32 bits.
 
 mod free;
 mod pages;
@@ -25,35 +27,37 @@ use std::time::{Duration, Instant};
 const NAME: &str = "overwrite_unused";
 const PASSES: [Pass; 4] = [Pass::Free, Pass::Trees, Pass::Free, Pass::Trees];
 
-/// What a call of [`crate::Store::overwrite_unused`] did.
+/// The progress made by one call to [`crate::Store::overwrite_unused`].
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub struct Overwritten {
-    /// Whether nothing is left to do.
+    /// Whether the whole file has been processed.
     pub is_done: bool,
     pub pages_read: u64,
     pub pages_overwritten: u64,
 }
 
-/// The pages that a pass is about.
+/// The kind of page that a pass processes.
 #[derive(Debug, Clone, Copy)]
 enum Pass {
-    /// Free pages. Places are trunks of the freelist, from its end, which changes least.
+    /// Freelist pages. The cursor counts trunk pages from the end of the freelist, which changes
+    /// least often.
     Free,
-    /// B-tree pages, and the last overflow page of each row. Places are page numbers.
+    /// B-tree pages and each row's last overflow page. The cursor is a page number.
     Trees,
 }
 
-/// What a look at some pages found.
+/// The result of scanning a range of pages.
 #[derive(Debug, Default)]
 struct Found {
-    /// Pages with remains; of free pages, the trunks that list them.
+    /// Pages that contain leftover data. In a freelist pass, these are the trunk pages that list
+    /// them.
     work: Vec<u32>,
-    /// Where the next look begins; `None` at the end of the pass.
+    /// Where the next scan should start, or `None` if the pass is complete.
     next: Option<u32>,
     pages: u64,
 }
 
-/// A limited time, for a snapshot or for the writer's turn.
+/// A time limit for holding a snapshot or the write lock.
 #[derive(Debug, Clone, Copy)]
 struct Limit(Instant, Duration);
 
@@ -68,13 +72,15 @@ impl Limit {
 }
 
 impl Database {
-    /// Whether SQLite was compiled with the options of `.cargo/config.toml`, which `cargo install --git` does not read.
+    /// Returns `true` if SQLite was built with raw page access. That option is set in
+    /// `.cargo/config.toml`, which `cargo install --git` ignores.
     pub(crate) async fn can_overwrite_unused(&self) -> Result<bool, StoreError> {
         let query = sqlx::query_scalar("SELECT sqlite_compileoption_used('ENABLE_DBPAGE_VTAB')");
         Ok(query.fetch_one(&self.readers).await?)
     }
 
-    /// Works for about `budget`. The next call goes on, also after a restart.
+    /// Overwrites unused bytes for roughly `budget`. Progress is saved, so the next call resumes
+    /// even after a restart.
     pub(crate) async fn overwrite_unused(
         &self,
         budget: Duration,
@@ -83,6 +89,7 @@ impl Database {
         let Some(begin) = position(&mut self.read().await?).await? else {
             return Ok(Overwritten { is_done: true, ..done });
         };
+
         let (limit, mut position) = (Limit::of(budget), begin);
         let worker = self.beside().await?;
         while !limit.is_over() {
@@ -91,16 +98,19 @@ impl Database {
                 done.is_done = worker.truncate_log().await?;
                 break;
             };
+
             let mut found = worker.look(*pass, place).await?;
             done.pages_read += found.pages;
             while !found.work.is_empty() {
                 done.pages_overwritten += worker.turn(*pass, &mut found.work).await?;
             }
+
             position = match found.next {
                 Some(place) => position >> 32 << 32 | i64::from(place),
                 None => ((position >> 32) + 1) << 32,
             };
         }
+
         if done.is_done || position != begin {
             worker.save((!done.is_done).then_some(position)).await?;
         }
@@ -108,11 +118,14 @@ impl Database {
         Ok(done)
     }
 
-    /// A second writing connection that shares the turn. Its commits do not copy the log into the file, so that
-    /// [`Self::turn`] can do it when the next writer has the turn.
+    /// Opens a second writer connection that shares the write lock.
+    ///
+    /// Automatic checkpoints are disabled, so that [`Self::overwrite_batch`] can checkpoint after
+    /// releasing the lock.
     async fn beside(&self) -> Result<Self, StoreError> {
         let options = (*self.writer.connect_options()).clone().pragma("wal_autocheckpoint", "0");
-        // Copying the log may take seconds on a busy disk, and nobody waits for it.
+        // Don't log slow statements: a checkpoint can take seconds on a busy disk, but blocks
+        // nothing.
         let options = options.disable_statement_logging();
         let pool = SqlitePoolOptions::new().max_connections(1);
         let writer = pool.connect_with(options).await.map_err(StoreError::Open)?;
@@ -127,7 +140,8 @@ impl Database {
         }
     }
 
-    /// Overwrites pages of `work` for one turn. Then it pauses as long as the turn took, for other writers.
+    /// Overwrites some of `dirty_pages` in one transaction, then sleeps for the same duration to
+    /// let other writers run.
     async fn turn(&self, pass: Pass, work: &mut Vec<u32>) -> Result<u64, StoreError> {
         let mut tx = self.begin().await?;
         let limit = Limit::of(UNUSED_TURN);
@@ -136,6 +150,7 @@ impl Database {
             Pass::Trees => trees::overwrite(&mut tx, work, limit).await?,
         };
         tx.commit().await?;
+
         let waited = limit.0.elapsed();
         debug!(?waited, overwritten, "overwrote unused bytes");
         sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&self.writer).await?;
@@ -143,10 +158,12 @@ impl Database {
         Ok(overwritten)
     }
 
-    /// Empties the log, which holds older versions of pages. Returns false while a transaction reads from it.
+    /// Truncates the WAL, which contains old versions of pages. Returns `false` if a reader is
+    /// still using it.
     async fn truncate_log(&self) -> Result<bool, StoreError> {
-        // No writer waits while this copies most of the log.
+        // Checkpoint most of the WAL before taking the write lock, to avoid blocking writers.
         sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&self.writer).await?;
+
         let _turn = self.take_turn().await?;
         let mut connection = self.writer.acquire().await?;
         let wait = format!("PRAGMA busy_timeout = {}", UNUSED_TRUNCATE.as_millis());
@@ -156,9 +173,9 @@ impl Database {
         Ok(is_busy == 0)
     }
 
-    /// Notes how far the work is; `None` when it is done.
+    /// Saves the current position, or marks the task as complete if `position` is `None`.
     async fn save(&self, position: Option<i64>) -> Result<(), StoreError> {
-        // Another process that does the same work may be further.
+        // Only move the position forwards, because another process may have made more progress.
         const MOVE: &str = "UPDATE upkeep SET position = $2 WHERE name = $1 AND position < $2";
         const END: &str = "DELETE FROM upkeep WHERE name = $1";
         let mut tx = self.begin().await?;
@@ -170,7 +187,7 @@ impl Database {
     }
 }
 
-/// How far the work is; `None` when nothing is left to do.
+/// Returns the saved position, or `None` if the task is complete.
 async fn position(tx: &mut Tx) -> Result<Option<i64>, StoreError> {
     const SQL: &str = "SELECT position FROM upkeep WHERE name = $1";
     tx.fetch_optional(SQL, params![NAME]).await?.map(|row| row.get("position")).transpose()

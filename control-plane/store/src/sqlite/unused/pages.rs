@@ -1,22 +1,23 @@
-//! Reads and writes whole pages, through SQLite's own transactions and cache.
+//! Reads and writes raw pages through `sqlite_dbpage`, which respects SQLite's transactions and
+//! page cache.
 
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::sqlite_file::{Chain, Layout};
 
-/// A page and its number.
+/// A page number and the page's contents.
 pub(super) type Page = (u32, Vec<u8>);
 
-/// The last page of a chain, with remains behind what the row uses.
+/// The last page of an overflow chain, with leftover data after the end of the row.
 pub(super) struct End {
-    /// The b-tree page whose cell the chain belongs to.
+    /// Number of the B-tree page containing the cell that owns the chain.
     pub(super) owner: u32,
     pub(super) number: u32,
     pub(super) used: usize,
     pub(super) page: Vec<u8>,
 }
 
-/// How the file is divided, and its number of pages.
+/// Returns the file's page layout and page count.
 pub(super) async fn layout(tx: &mut Tx) -> Result<(Layout, u32), StoreError> {
     const SQL: &str = "SELECT data, (SELECT page_count FROM pragma_page_count) AS pages
         FROM sqlite_dbpage WHERE pgno = 1";
@@ -28,7 +29,7 @@ pub(super) async fn layout(tx: &mut Tx) -> Result<(Layout, u32), StoreError> {
     Ok((layout.ok_or(StoreError::Database(sqlx::Error::Protocol(unknown.into())))?, pages))
 }
 
-/// The pages with these numbers, as far as they exist.
+/// Reads the given pages, skipping any that don't exist.
 pub(super) async fn read(tx: &mut Tx, numbers: &[u32]) -> Result<Vec<Page>, StoreError> {
     const SQL: &str = "SELECT p.pgno AS number, p.data AS data
         FROM json_each($1) j CROSS JOIN sqlite_dbpage p ON p.pgno = j.value";
@@ -36,13 +37,14 @@ pub(super) async fn read(tx: &mut Tx, numbers: &[u32]) -> Result<Vec<Page>, Stor
     rows.iter().map(|row| Ok((number(row.get("number")?), row.get("data")?))).collect()
 }
 
-/// Replaces a page. An UPDATE refuses what is no page; an INSERT could cut off the file.
+/// Overwrites a page. This uses `UPDATE`, which rejects invalid page data, because an `INSERT`
+/// could truncate the file.
 pub(super) async fn write(tx: &mut Tx, number: u32, page: Vec<u8>) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE sqlite_dbpage SET data = $2 WHERE pgno = $1";
     tx.execute(SQL, params![number, page]).await.map(drop)
 }
 
-/// Those of `numbers` whose pages hold anything but zeros.
+/// Returns the subset of the given pages that contain non-zero bytes.
 pub(super) async fn not_zero(
     tx: &mut Tx,
     layout: &Layout,
@@ -62,7 +64,10 @@ pub(super) async fn zero(tx: &mut Tx, layout: &Layout, numbers: &[u32]) -> Resul
     tx.execute(SQL, params![json(numbers), layout.page_size as i64]).await.map(drop)
 }
 
-/// The trunk pages of the freelist, the first one first. SQLite reads hexadecimal numbers in JSON alone.
+/// Returns the freelist's trunk pages in list order.
+///
+/// The query goes through JSON because that is the only place where SQLite parses hexadecimal
+/// strings.
 pub(super) async fn trunks(tx: &mut Tx) -> Result<Vec<u32>, StoreError> {
     const SQL: &str = "WITH RECURSIVE trunks(number) AS (
             SELECT ('0x' || hex(substr(data, 33, 4))) ->> '$' FROM sqlite_dbpage WHERE pgno = 1
@@ -74,7 +79,8 @@ pub(super) async fn trunks(tx: &mut Tx) -> Result<Vec<u32>, StoreError> {
     rows.iter().map(|row| Ok(number(row.get("number")?))).collect()
 }
 
-/// The last pages of `chains` that have remains; each chain comes with the page that owns it.
+/// Returns the last page of each overflow chain if it contains leftover data. Each chain is paired
+/// with its owning B-tree page.
 pub(super) async fn ends(
     tx: &mut Tx,
     layout: &Layout,
@@ -89,9 +95,11 @@ pub(super) async fn ends(
         FROM chains CROSS JOIN sqlite_dbpage p ON p.pgno = chains.number
         WHERE more = 0 AND substr(p.data, 1, 4) = zeroblob(4)
             AND substr(p.data, used + 1, $2 - used) <> zeroblob($2 - used)";
+
     if chains.is_empty() {
         return Ok(Vec::new());
     }
+
     let list = chains.iter().map(|(owner, chain)| {
         let Chain { first, pages, last_used } = chain;
         serde_json::json!([owner, first, pages - 1, last_used])
@@ -114,7 +122,7 @@ fn json(numbers: &[u32]) -> String {
     serde_json::Value::from(numbers).to_string()
 }
 
-/// A page's number. No page has the number 0.
+/// Converts a value to a page number. Out-of-range values become 0, which is never a valid page.
 fn number(value: i64) -> u32 {
     u32::try_from(value).unwrap_or(0)
 }

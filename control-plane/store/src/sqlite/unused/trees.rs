@@ -1,4 +1,4 @@
-//! B-tree pages, and the last overflow page of each row.
+//! Zeroes leftover data in B-tree pages and in each row's last overflow page.
 
 use super::pages::{self, End, Page};
 use super::{Found, Limit, free};
@@ -6,13 +6,15 @@ use crate::{StoreError, Tx};
 use hyperverge_control_core::sqlite_file::{Chain, Layout, Node, clear};
 use std::slice::from_ref;
 
-/// Pages that are read, or overwritten, between two looks at the clock.
+/// Number of pages read between deadline checks.
 const READ_CHUNK: u32 = 256;
+/// Number of pages overwritten between deadline checks.
 const WRITE_CHUNK: usize = 32;
-/// Pages with remains after which a look ends, so that a call does not take much longer than its budget.
+/// A scan stops after finding this many dirty pages, so that overwriting them doesn't greatly
+/// exceed the time budget.
 const MAX_WORK: usize = 1_024;
 
-/// Looks at the pages from `place` on, and finds those with remains.
+/// Scans for leftover data, starting at page number `cursor`.
 pub(super) async fn look(tx: &mut Tx, place: u32, limit: Limit) -> Result<Found, StoreError> {
     let (layout, last) = pages::layout(tx).await?;
     let mut found = Found::default();
@@ -29,13 +31,14 @@ pub(super) async fn look(tx: &mut Tx, place: u32, limit: Limit) -> Result<Found,
             break;
         }
     }
+
     found.work.sort_unstable();
     found.work.dedup();
     found.next = (from <= last).then_some(from);
     Ok(found)
 }
 
-/// Overwrites the remains of the last pages in `work`.
+/// Pops pages from `dirty_pages` and zeroes their leftover data until the deadline.
 pub(super) async fn overwrite(
     tx: &mut Tx,
     work: &mut Vec<u32>,
@@ -51,8 +54,10 @@ pub(super) async fn overwrite(
             pages::write(tx, number, page).await?;
             overwritten += 1;
         }
+
         for end in pages::ends(tx, &layout, &judged.chains).await? {
-            // The rows on a free page are gone, and their overflow pages may be another row's.
+            // Skip chains owned by a free page: its rows are deleted, so their overflow pages may
+            // have been reused.
             let free = match &mut free {
                 Some(free) => free,
                 none => none.insert(free::leaves(tx, &layout).await?),
@@ -64,6 +69,7 @@ pub(super) async fn overwrite(
                 overwritten += 1;
             }
         }
+
         if limit.is_over() {
             break;
         }
@@ -73,9 +79,9 @@ pub(super) async fn overwrite(
 
 #[derive(Default)]
 struct Judged {
-    /// Pages that had remains, without them.
+    /// Pages that contained leftover data, with that data zeroed.
     dirty: Vec<Page>,
-    /// The overflow pages of all rows, with the page that the row begins on.
+    /// Every overflow chain, paired with the B-tree page where its row starts.
     chains: Vec<(u32, Chain)>,
 }
 
