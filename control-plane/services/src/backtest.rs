@@ -1,6 +1,6 @@
-//! Backtests: applies another policy to stored results (`hyperverge_control_core::backtest`).
+//! Replays stored results under a different policy, using `hyperverge_control_core::backtest`.
 //!
-//! The caller waits for the result, so every read is bounded.
+//! The caller waits for the result, so every query is bounded.
 
 use crate::limits::{BACKTEST_INCIDENTS, BACKTEST_MISSED, BACKTEST_RESULTS};
 use hyperverge_control_core::backtest::{Outage, Question, Report, report};
@@ -9,7 +9,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::history::{self, Depth, Span};
 use hyperverge_control_store::{StoreError, Tx};
 
-/// Why there is no answer.
+/// An error from running a backtest.
 #[derive(Debug, thiserror::Error)]
 pub enum BacktestError {
     #[error("more than {BACKTEST_RESULTS} results lie in this time")]
@@ -20,7 +20,7 @@ pub enum BacktestError {
     Store(#[from] StoreError),
 }
 
-/// Answers `question` about a monitor of the organisation.
+/// Runs the requested backtest for one of the organisation's monitors.
 pub async fn backtest(
     mut tx: Tx,
     organisation_id: OrganisationId,
@@ -33,16 +33,18 @@ pub async fn backtest(
     if history::count(&mut tx, span).await? > most {
         return Err(BacktestError::TooMany);
     }
+
     let depth = Depth { results: BACKTEST_RESULTS, ranges: BACKTEST_MISSED, messages: false };
     let (history, read) = history::read(&mut tx, span, depth).await?;
     let asked = Span { from: question.from, ..span };
     let sent: Vec<Outage> = history::outages(&mut tx, asked, BACKTEST_INCIDENTS).await?;
     drop(tx);
+
     let answer = tokio::task::spawn_blocking(move || report(&question, &history, sent, read));
     Ok(answer.await?)
 }
 
-/// How long before the requested time results still influence its state, ms.
+/// Returns how far before the requested range results can still affect the monitor's state.
 fn run_up(question: &Question) -> TimeDelta {
     history::run_up(&question.proposed).max(history::run_up(&question.present))
 }

@@ -1,6 +1,10 @@
-//! What several roles of the control plane use: shared state, evaluation, delivery, accounts and reports.
+//! Services shared by the control plane's roles. This crate depends on the store, but not on any
+//! role.
 //!
-//! It knows the store, but no role.
+//! Start with `shared`, which defines the state available to every role. `evaluation` updates
+//! verdicts and incidents, `notify` delivers notifications, and `auth` handles accounts and
+//! sign-in. The other modules provide reports, status pages, secret managers, metrics and trace
+//! export.
 
 pub mod alerts;
 pub mod auth;

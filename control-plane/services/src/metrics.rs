@@ -1,10 +1,11 @@
-//! The catalogue of metrics, with every name that this process exposes.
+//! The catalogue of all metrics exposed by the control plane.
 //!
-//! Alerts and dashboards may only use these names. `docs/reference/metrics.md` is generated
-//! from the catalogue: a test fails if they differ, and says how to update the page.
+//! Alerts and dashboards may only use the names defined here. `docs/reference/metrics.md` is
+//! generated from the catalogue, and a test fails with update instructions if the two differ.
 //!
-//! To add a metric, add a field and a line in [`Metrics::new`], with the unit in the name. Labels
-//! have few values, which `labels.rs` lists. A monitor or an agent is never a label.
+//! To add a metric, add a field to `Metrics` and register it in [`Metrics::new`], including the
+//! unit in its name. Labels must have low cardinality, with their values listed in `labels.rs`.
+//! Never use a monitor or an agent as a label.
 
 mod catalogue;
 pub mod labels;
@@ -17,28 +18,28 @@ use prometheus::{
     Registry, TextEncoder,
 };
 
-/// Seconds of an HTTP request.
+/// Histogram buckets for HTTP request durations, in seconds.
 const REQUEST_SECONDS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
-/// Seconds from arrival to commit, or to an accepted delivery.
+/// Histogram buckets for background work, such as ingest commits and delivery attempts, in seconds.
 const WORK_SECONDS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
-/// Seconds from a target's first failure to the accepted notification.
+/// Histogram buckets for the delay until a notification is delivered, in seconds.
 const PAGE_SECONDS: &[f64] = &[1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 900.0, 3600.0];
 
-/// Every metric of the control plane.
+/// All of the control plane's metrics.
 #[derive(Debug, Clone)]
 pub struct Metrics {
     registry: Registry,
     entries: Vec<Entry>,
 
-    /// Labels: status.
+    /// HTTP requests served, labelled by `status`.
     pub http_requests_total: IntCounterVec,
     pub http_request_duration_seconds: Histogram,
-    /// Labels: limit.
+    /// Rate-limited HTTP requests, labelled by the `limit` that was exceeded.
     pub http_requests_limited_total: IntCounterVec,
 
-    /// Labels: outcome (ok degraded fail policy unsupported).
+    /// Stored checks, labelled by `outcome`: `ok`, `degraded`, `fail`, `policy` or `unsupported`.
     pub monitor_checks_executed_total: IntCounterVec,
     pub ingest_batches_total: IntCounterVec,
     pub ingest_rows_total: IntCounterVec,
@@ -95,8 +96,8 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// Creates every metric at zero, in its own registry.
-    #[rustfmt::skip] // one metric a line is the catalogue's form
+    /// Registers all metrics in a new registry, initialised to zero.
+    #[rustfmt::skip] // Keep one metric per line.
     pub fn new() -> Self {
         let mut c = Catalogue::default();
         Self {
@@ -157,7 +158,7 @@ impl Metrics {
         }
     }
 
-    /// Sets when this process started, with its version and roles.
+    /// Records the process's start time, version and roles.
     pub fn describe_process(&self, roles: &[&str]) {
         self.start_timestamp_seconds
             .set(hyperverge_control_base::clock::wall_ms().as_millis() as f64 / 1000.0);
@@ -165,18 +166,18 @@ impl Metrics {
         self.build_info.with_label_values(&labels).set(1.0);
     }
 
-    /// The text of `/metrics`.
+    /// Renders the metrics in the Prometheus text format, for `/metrics`.
     pub fn render(&self) -> Result<String, prometheus::Error> {
         TextEncoder::new().encode_to_string(&self.registry.gather())
     }
 
-    /// The metrics in the order of the catalogue.
+    /// Returns the description of each metric, in registration order.
     pub fn entries(&self) -> &[Entry] {
         &self.entries
     }
 }
 
-/// The table of `docs/reference/metrics.md`.
+/// Generates the Markdown table for `docs/reference/metrics.md`.
 pub fn documentation() -> String {
     let mut page = String::from("| metric | kind | labels | is |\n|---|---|---|---|\n");
     for Entry { name, kind, labels, help, .. } in Metrics::new().entries() {
@@ -213,6 +214,7 @@ mod tests {
             let known = later.is_some_and(|why| !why.is_empty());
             assert_eq!(is_there, !known, "{name} {labels:?}: series from the start, or why not");
         }
+
         let sent =
             text.lines().filter(|line| line.starts_with("notifier_notifications_sent_total"));
         assert!(sent.count() > 4, "each kind of channel has each result: {text}");
@@ -227,6 +229,7 @@ mod tests {
         metrics.scheduler_jobs_scheduled_total.inc();
         metrics.incidents_created_total.with_label_values(&["global"]).inc();
         metrics.notifier_notifications_sent_total.with_label_values(&["webhook", "accepted"]).inc();
+
         let text = metrics.render().unwrap();
         for line in [
             "http_requests_total{status=\"200\"} 1",

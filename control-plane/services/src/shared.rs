@@ -1,6 +1,6 @@
-//! What every part of the control plane shares, in an `Arc`.
+//! State shared by all components of a control plane process.
 //!
-//! Only public pages are cached here. Replicas share nothing but the database, so everything else
+//! Only public pages are cached here. Replicas share nothing but the database, so all other data
 //! must be read from the store.
 
 use crate::limits::{BACKTESTS, CHANNEL_TESTS};
@@ -18,31 +18,32 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::{Notify, Semaphore, watch};
 
-/// The shared services of a process.
+/// Process-wide services, shared through an `Arc`.
 #[derive(Debug)]
 pub struct Shared {
-    /// Identifies this run of the process, as the holder of its leases.
+    /// Unique ID of this process instance, used to identify the holder of a lease.
     pub run: ProcessId,
-    /// The file of this program, for child processes. It stays valid after an upgrade has replaced the file.
+    /// Path to the running binary, for spawning child processes. Remains valid after an upgrade
+    /// replaces the file.
     pub program: PathBuf,
     pub store: Store,
     pub keys: Keys,
     pub metrics: Metrics,
     pub wake: Wake,
     pub status_pages: PageCache,
-    /// Set at the start, if spans are exported.
+    /// The span exporter, set at startup if trace export is enabled.
     pub spans: OnceLock<Exporter>,
     /// Limits concurrent backtests. Requests beyond the limit are rejected.
     pub backtest_permits: Semaphore,
-    /// Limits concurrent test notifications in the same way.
+    /// Limits concurrent test notifications. Requests beyond the limit are rejected.
     pub(crate) channel_test_permits: Semaphore,
     settings: watch::Sender<Arc<Settings>>,
     roots: watch::Sender<Arc<Roots>>,
 }
 
 impl Shared {
-    /// Creates the services with new metrics. Only the built-in authorities are trusted until
-    /// [`Self::change_roots`].
+    /// Creates the shared state with fresh metrics. Only the built-in CAs are trusted until
+    /// [`Self::set_roots`] is called.
     pub fn new(store: Store, keys: Keys, settings: Settings) -> Self {
         let settings = watch::Sender::new(Arc::new(settings));
         let (metrics, wake, roots) = (Metrics::new(), Wake::default(), watch::Sender::default());
@@ -63,13 +64,14 @@ impl Shared {
         }
     }
 
-    /// The present settings. A reload may change them at any time, so read them once for each piece
-    /// of work.
+    /// Returns the current settings.
+    ///
+    /// A reload can replace the settings at any time, so call this once per unit of work.
     pub fn settings(&self) -> Arc<Settings> {
         self.settings.borrow().clone()
     }
 
-    /// For a part that must rebuild something when settings change.
+    /// Returns a receiver that is notified whenever the settings change.
     pub fn follow_settings(&self) -> watch::Receiver<Arc<Settings>> {
         self.settings.subscribe()
     }
@@ -79,50 +81,50 @@ impl Shared {
         self.settings.send_replace(Arc::new(settings));
     }
 
-    /// The certificate authorities that all outgoing TLS connections trust.
+    /// Returns the root CAs trusted by all outgoing TLS connections.
     pub fn roots(&self) -> Arc<Roots> {
         self.roots.borrow().clone()
     }
 
-    /// Replaces the trusted authorities. Parts that follow the settings rebuild their connections
-    /// at the next [`Self::change_settings`].
+    /// Replaces the trusted root CAs. Components that watch the settings rebuild their connections
+    /// on the next call to [`Self::set_settings`].
     pub fn change_roots(&self, roots: Roots) {
         self.roots.send_replace(Arc::new(roots));
     }
 }
 
-/// Signals that wake the background tasks of this process. Call `notify_one` *after* the commit.
+/// Signals that wake this process's background tasks. Call `notify_one` *after* committing.
 ///
-/// Each task also has a timer, because the change may come from another replica. So a signal may
-/// get lost without harm.
+/// Each task also runs on a timer to pick up changes from other replicas, so a lost signal is
+/// harmless.
 #[derive(Debug, Default)]
 pub struct Wake {
-    /// Monitors, regions or agents changed.
+    /// Signalled when monitors, regions or agents change.
     pub planner: Notify,
-    /// Results were stored, or a notification became due.
+    /// Signalled when results are stored or a notification becomes due.
     pub correlator: Notify,
-    /// Confirmation checks were asked for.
+    /// Signalled when confirmation checks are requested.
     pub confirmations: Notify,
-    /// Somebody waits for a trial check.
+    /// Signalled when a test run is requested.
     pub trials: Notify,
-    /// Somebody waits for a route trace, or an agent has room for the next one.
+    /// Signalled when a traceroute is requested, or an agent has capacity for another.
     pub traces: Notify,
-    /// Objectives or corrections changed.
+    /// Signalled when SLOs or corrections change.
     pub objectives: Notify,
-    /// The report of a job waits on the disk.
+    /// Signalled when a heartbeat ping is spooled to disk.
     pub job_reports: Notify,
-    /// A report waits to be mailed.
+    /// Signalled when a report is ready to be emailed.
     pub report_mails: Notify,
-    /// There are deliveries in the outbox.
+    /// Signalled when deliveries are added to the outbox.
     pub delivery: Notify,
-    /// There are messages for subscribers of status pages, with one signal for each queue.
+    /// Signalled when messages are queued for status page subscribers. One signal per queue.
     pub(crate) letters: [Notify; Queue::ALL.len()],
-    /// There are new assignment sets, orders or revocations.
+    /// Signalled when there are new assignment sets, orders or revocations to send to agents.
     pub gateway: Notify,
 }
 
 impl Wake {
-    /// Signals that there are messages for subscribers.
+    /// Wakes the tasks that deliver messages to status page subscribers.
     pub fn tell_subscribers(&self) {
         self.letters.iter().for_each(Notify::notify_one);
     }

@@ -1,4 +1,4 @@
-//! Reads what a comparison of alerts depends on, for the correlator and for a forecast.
+//! Loads the state needed to reconcile alerts, for both the correlator and follow-up forecasts.
 
 mod subjects;
 
@@ -17,11 +17,13 @@ use std::ops::Range;
 
 pub use subjects::{affected, monitor_facts};
 
-/// The snapshot, the marks that a comparison of it answers, and the channels and routes.
+/// An alert snapshot, the reconciliation marks that it covers, and the organisation's channels and
+/// routes.
 pub type LoadedAlerts = (AlertSnapshot, Vec<StoredMark>, RecipientResolver);
 
-/// Reads these incidents, and all others that share a group or an alert with them. `times` begins now,
-/// and ends with the last comparison.
+/// Loads the given incidents and all incidents that share a group or an alert with them.
+///
+/// `times` runs from the current time to the latest time at which the alerts will be evaluated.
 pub fn load_alerts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -33,6 +35,7 @@ pub fn load_alerts(
         snapshot.announced_since = marks.iter().filter_map(|(_, it)| it.announced_since).min();
         let recipients = channels::recipients(tx, organisation_id, times.start).await?;
         add_facts(tx, organisation_id, &mut snapshot, times.start).await?;
+
         let all = times.start..times.end + TimeDelta::MILLISECOND;
         snapshot.paging.suppressions = suppressions::within(tx, organisation_id, &all).await?;
         if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
@@ -42,7 +45,9 @@ pub fn load_alerts(
     })
 }
 
-/// The incidents with their groups and alerts. Marks are read before what they stand for.
+/// Transitively loads the incidents with their groups and alerts.
+///
+/// Each reconciliation mark is read before the data it refers to.
 async fn related(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -64,6 +69,7 @@ async fn related(
             );
         }
         snapshot.groups.extend(led.into_iter().map(|group| (group.id, group)));
+
         let ids: Vec<IncidentId> = new.iter().map(|it| it.id).collect();
         let rows = alerts::members(tx, organisation_id, &ids).await?;
         let others =
@@ -73,6 +79,7 @@ async fn related(
             rows.iter().flat_map(|row| [row.incident_id, row.key.lead]).collect();
         held.extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
         snapshot.paging.incidents.extend(new.into_iter().map(|it| (it.id, it)));
+
         named.retain(|id| !snapshot.paging.incidents.contains_key(id));
         if !others.is_empty() {
             let others = groups::some(tx, organisation_id, others.into_iter().collect()).await?;
@@ -80,6 +87,7 @@ async fn related(
         }
         next = named.into_iter().collect();
     }
+
     snapshot.held = held.into_values().collect();
     Ok((snapshot, found_marks))
 }
@@ -94,6 +102,7 @@ async fn add_facts(
     let (incidents, ids) = (&paging.incidents, Vec::from_iter(paging.incidents.keys().copied()));
     snapshot.waiting = intents::waiting_among(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::outbox(tx, organisation_id, ids).await?;
+
     let older: Vec<&Incident> = incidents.values().filter(|it| it.lacks_announcement()).collect();
     if !older.is_empty() {
         let decided =
@@ -102,6 +111,7 @@ async fn add_facts(
         let at = |it: &&Incident| (it.id, decided.get(&it.id).copied().unwrap_or(it.opened_at));
         snapshot.announced_before = older.iter().map(at).collect();
     }
+
     let open: Vec<&Incident> = incidents.values().filter(|it| it.resolved_at.is_none()).collect();
     paging.affected = affected(tx, organisation_id, &open).await?;
     snapshot.returned_at = presence::returned_at(tx, now - RETURN_MS, now).await?;
@@ -120,7 +130,12 @@ async fn add_pauses(
 ) -> Result<(), StoreError> {
     let open = snapshot.paging.incidents.values();
     let open = open.filter(|it| it.resolved_at.is_none() && it.is_announced());
-    let from = open.clone().map(|it| it.announcement.map_or(it.opened_at, |it| it.at)).min();
+    let from = open
+        .clone()
+        .map(|incident| {
+            incident.announcement.map_or(incident.opened_at, |announcement| announcement.at)
+        })
+        .min();
     if let Some(range) = from.map(|from| from..until).filter(|range| !range.is_empty()) {
         let monitors: BTreeSet<MonitorId> = open.filter_map(Incident::monitor_id).collect();
         let monitors = monitors.into_iter().collect();

@@ -1,4 +1,4 @@
-//! Reads what notifications depend on and say about the subjects of incidents.
+//! Loads the details of incident subjects that are needed to route and compose notifications.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
@@ -12,8 +12,10 @@ use hyperverge_protocol::monitor::Kind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The monitors of these incidents. Verdicts of the `speaking` ones are counted again, because the
-/// stored verdict may rest on results that are too old.
+/// Loads the monitors for the given incidents.
+///
+/// Verdicts are recalculated for the monitors in `to_reevaluate`, because a stored verdict may be
+/// based on stale results.
 pub async fn monitor_facts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -27,6 +29,7 @@ pub async fn monitor_facts(
     let states = states::verdicts(tx, organisation_id, ids).await?;
     let mut verdicts: BTreeMap<MonitorId, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
+
     let (mut in_doubt, mut revised, mut failed) =
         (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
     for monitor in states::watched(tx, organisation_id, speaking).await? {
@@ -35,9 +38,11 @@ pub async fn monitor_facts(
         failed.extend(monitor.failed_at(now).map(|at| (monitor.monitor_id, at)));
         verdicts.insert(monitor.monitor_id, monitor.present_verdict(now));
     }
+
     let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
     let mut outputs =
         heartbeats::outputs(tx, organisation_id, jobs.map(|(id, _)| *id).collect()).await?;
+
     let facts = specs.into_iter().map(|(id, spec)| {
         let facts = MonitorFacts {
             spec: Arc::new(spec),
@@ -55,8 +60,8 @@ pub async fn monitor_facts(
     Ok(facts.collect())
 }
 
-/// The monitors that each waiting incident affects, if it is about an offline agent or region, the
-/// database or a channel.
+/// Returns the monitors affected by each pending platform incident, such as an offline agent or
+/// region, low disk space or a failing channel.
 pub async fn affected(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -75,6 +80,7 @@ pub async fn affected(
     if offline.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let monitors = monitors::enabled(tx, organisation_id).await?;
     let states = states::verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
     let mut all: Vec<_> = monitors
@@ -84,6 +90,7 @@ pub async fn affected(
         })
         .collect();
     all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
+
     let regions = assignments::regions(tx, organisation_id).await?;
     let of = |incident: &&&Incident| {
         let region = incident.regions.first().map(|region| region.region.as_str());

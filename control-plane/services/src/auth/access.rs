@@ -1,8 +1,9 @@
-//! Access tokens: JWTs that are valid for 15 minutes.
+//! Access tokens, which are JWTs that are valid for 15 minutes.
 //!
-//! The algorithm (EdDSA) is fixed here, and a token can only name one of our keys. jsonwebtoken
-//! checks form, issuer, audience and expiry. ed25519-dalek verifies the signature strictly, as the
-//! library's crypto provider, because the library's own one includes RSA and older curves.
+//! The algorithm is fixed to EdDSA, and a token can only refer to one of this installation's keys.
+//! `jsonwebtoken` validates the format, issuer, audience and expiry. Signatures are strictly
+//! verified by a custom crypto provider based on `ed25519-dalek`, because the library's built-in
+//! provider also includes RSA and older curves.
 
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 use hyperverge_control_base::keys::Keys;
@@ -20,32 +21,33 @@ use std::time::Duration;
 pub const LIFETIME: Duration = Duration::from_secs(15 * 60);
 const ISSUER: &str = "hyperverge";
 const AUDIENCE: &str = "hyperverge-api";
-/// How much the clocks of replicas may differ, seconds.
+/// Allowed clock skew between replicas, in seconds.
 const LEEWAY_S: u64 = 5;
-/// The longest token that is accepted.
+/// Maximum length of an encoded token.
 const TEXT_BYTES: usize = 2_048;
 
-/// What a token says about its owner.
+/// The claims in an access token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
     pub iss: String,
     pub aud: String,
-    /// Unix seconds.
+    /// When the token was issued, in seconds since the Unix epoch.
     pub iat: u64,
     pub exp: u64,
-    /// The user.
+    /// The user's ID.
     pub sub: UserId,
-    /// The organisation.
+    /// The ID of the user's organisation.
     pub org: OrganisationId,
     pub role: Role,
-    /// The user's generation when the token was created. Raising it ends the token.
+    /// The user's generation counter when the token was issued. Incrementing the counter revokes
+    /// the token.
     #[serde(rename = "gen")]
     pub generation: i64,
-    /// The family of refresh tokens to which it belongs.
+    /// The session ID, which identifies the token's refresh token family.
     pub sid: SessionId,
 }
 
-/// Why a token was not created or not accepted.
+/// An error from issuing or verifying an access token.
 #[derive(Debug, thiserror::Error)]
 pub enum AccessError {
     #[error("an access token cannot be made")]
@@ -56,7 +58,7 @@ pub enum AccessError {
     Invalid,
 }
 
-/// Creates and checks tokens with the session keys.
+/// Issues and verifies access tokens using the session keys.
 #[derive(Debug)]
 pub struct AccessTokens {
     keys: Keys,
@@ -64,9 +66,9 @@ pub struct AccessTokens {
 }
 
 impl AccessTokens {
-    /// Tokens that the session keys of `keys` sign.
+    /// Creates an issuer that signs with the session keys in `keys`.
     pub fn new(keys: Keys) -> Self {
-        // An error means that this provider is already installed.
+        // This only fails if the provider is already installed.
         let _already = PROVIDER.install_default().is_err();
         let mut validation = Validation::new(Algorithm::EdDSA);
         validation.set_issuer(&[ISSUER]);
@@ -76,7 +78,7 @@ impl AccessTokens {
         Self { keys, validation }
     }
 
-    /// A token for a signed-in user. `now_ms` is wall-clock time.
+    /// Issues a token for a signed-in user. `now_ms` is the wall-clock time.
     pub fn issue(
         &self,
         organisation: OrganisationId,
@@ -98,19 +100,23 @@ impl AccessTokens {
             generation,
             sid: family,
         };
+
         let mut header = Header::new(Algorithm::EdDSA);
         let key = self.keys.session();
         header.kid = Some(identity::fingerprint(&key).short());
-        // The library only passes these bytes to the provider below, which expects the raw key.
+        // Despite the constructor's name, these bytes aren't DER. The library passes them unchanged
+        // to `PROVIDER`, which expects a raw key.
         let encoding = EncodingKey::from_ed_der(key.as_bytes());
         jsonwebtoken::encode(&header, &claims, &encoding).map_err(AccessError::Encode)
     }
 
-    /// Reads a token. The caller must check whether the account still exists.
+    /// Verifies a token and returns its claims. The caller must check that the account still
+    /// exists.
     pub fn read(&self, token: &str) -> Result<Claims, AccessError> {
         if token.len() > TEXT_BYTES {
             return Err(AccessError::Invalid);
         }
+
         let key_id = jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid);
         let key = key_id.and_then(|id| self.keys.session_public(&id));
         let decoding = DecodingKey::from_ed_der(key.ok_or(AccessError::Invalid)?.as_bytes());
@@ -225,11 +231,13 @@ mod tests {
         let foreign = issue(&tokens(2), now);
         let good = issue(&ours, now);
         let parts: Vec<&str> = good.split('.').collect();
+
         let none = URL_SAFE_NO_PAD.encode(r#"{"alg":"none","typ":"JWT"}"#);
         let hmac = URL_SAFE_NO_PAD.encode(r#"{"alg":"HS256","typ":"JWT"}"#);
         let claims = URL_SAFE_NO_PAD.decode(parts[1]).expect("base64");
         let owner = String::from_utf8(claims).expect("text").replace("editor", "owner");
         let owner = URL_SAFE_NO_PAD.encode(owner);
+
         for token in [
             foreign,
             format!("{none}.{}.", parts[1]),

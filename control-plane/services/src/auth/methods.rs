@@ -1,4 +1,4 @@
-//! Which ways to sign in an account has.
+//! Determines which sign-in methods are available to an account.
 
 use super::oidc;
 use hyperverge_control_base::settings::OidcSettings;
@@ -7,7 +7,7 @@ use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, accounts, identities};
 
-/// Whether the provider serves this organisation.
+/// Returns `true` if SSO is configured for this organisation.
 pub async fn has_provider(
     tx: &mut Tx,
     settings: &OidcSettings,
@@ -16,8 +16,8 @@ pub async fn has_provider(
     Ok(!settings.issuer.is_empty() && oidc::organisation(tx, settings).await? == Some(organisation))
 }
 
-/// Whether the people of this organisation may use passwords. Other organisations than the
-/// provider's have no other way.
+/// Returns `true` if the organisation's users may sign in with a password. This is always the case
+/// for organisations without SSO.
 pub async fn allows_passwords(
     tx: &mut Tx,
     settings: &OidcSettings,
@@ -26,7 +26,7 @@ pub async fn allows_passwords(
     Ok(settings.passwords || !has_provider(tx, settings, organisation).await?)
 }
 
-/// Whether the account is linked to the provider.
+/// Returns `true` if the account is linked to an SSO identity.
 pub async fn is_linked(
     tx: &mut Tx,
     settings: &OidcSettings,
@@ -35,8 +35,10 @@ pub async fn is_linked(
     Ok(identities::of_user(tx, &settings.issuer, (user.organisation, user.id)).await?.is_some())
 }
 
-/// Whether a link in a mail may set a password. With one, a person of the provider could go on
-/// after the provider has removed them.
+/// Returns `true` if the user may set a password through an emailed link.
+///
+/// SSO users may not, because a password would let them keep access after the provider has removed
+/// them.
 pub async fn may_reset_password(
     tx: &mut Tx,
     settings: &OidcSettings,
@@ -45,7 +47,9 @@ pub async fn may_reset_password(
     if !has_provider(tx, settings, user.organisation).await? {
         return Ok(true);
     }
-    // No address links an owner without proof, so an older owner needs a password to link.
+
+    // Owners are exempt. An owner is never linked by email address alone, so an existing owner
+    // needs a password in order to link their account.
     let account = accounts::get(tx, (user.organisation, user.id)).await?;
     let may_be_theirs =
         user.role != Role::Owner && account.is_some_and(|one| one.may_be_of_provider());

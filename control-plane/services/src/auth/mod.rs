@@ -1,14 +1,14 @@
-//! How people and programs prove who they are. `api::caller` checks each request.
+//! Authentication for users and API clients. Each request is authenticated in `api::caller`.
 //!
-//! | step | module |
+//! | Step | Module |
 //! |---|---|
-//! | A person signs in with e-mail and password | [`password`], [`throttle`] |
-//! | and may need a code of their authenticator | [`hyperverge_control_core::people::second_factor`] |
-//! | They get a signed token for requests, valid for a short time | [`access`] |
-//! | and one that fetches the next pair of tokens, once | [`opaque`] |
+//! | The user signs in with an email address and password | [`password`], [`throttle`] |
+//! | The user enters a 2FA code, if required | [`hyperverge_control_core::people::second_factor`] |
+//! | The server issues a short-lived, signed access token | [`access`] |
+//! | The server issues a single-use refresh token | [`opaque`] |
 //!
-//! Programs have an API token, which is valid until it expires or is revoked. It never has a
-//! higher role than its person.
+//! API clients use an API token, which is valid until it expires or is revoked. A token never has a
+//! higher role than the user who owns it.
 
 pub mod access;
 pub mod methods;

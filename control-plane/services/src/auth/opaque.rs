@@ -1,4 +1,4 @@
-//! Random tokens: a prefix and 256 random bits. The database has only their hashes.
+//! Opaque tokens, consisting of a prefix and 256 random bits. Only their hashes are stored.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -9,27 +9,30 @@ const SECRET_BYTES: usize = 32;
 /// The length of the random part in unpadded base64.
 const SECRET_CHARS: usize = 43;
 
-/// A kind of token, by its prefix.
+/// A type of opaque token, identified by its prefix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Opaque(&'static str);
 
-/// Fetches the next pair of tokens, once. If one is used twice, somebody has copied it. Nobody can
-/// tell who, so the whole session ends.
+/// A single-use token that is exchanged for new access and refresh tokens.
+///
+/// Reuse means that the token was copied. The legitimate holder can't be identified, so the whole
+/// session is revoked.
 pub const REFRESH: Opaque = Opaque("hvr1_");
-/// For programs.
+/// A token for API clients.
 pub const API: Opaque = Opaque("hv_");
-/// In a link for an invitation or a new password.
+/// A token embedded in an invitation or password reset link.
 pub const LINK: Opaque = Opaque("hvl_");
 
 impl Opaque {
-    /// A new token, and the hash to store.
+    /// Generates a token, and returns it together with the hash to store.
     pub fn mint(self, rng: &mut impl rand::Rng) -> (String, Vec<u8>) {
         let secret: [u8; SECRET_BYTES] = rng.random();
         let text = format!("{}{}", self.0, URL_SAFE_NO_PAD.encode(secret));
         (text, Sha256::digest(secret).to_vec())
     }
 
-    /// The hash under which the token is stored; `None` if the text is not a token of this kind.
+    /// Returns the hash under which `token` is stored, or `None` if it isn't a well-formed token of
+    /// this kind.
     pub fn hash_of(self, text: &str) -> Option<Vec<u8>> {
         let secret = text.strip_prefix(self.0).filter(|secret| secret.len() == SECRET_CHARS)?;
         Some(Sha256::digest(URL_SAFE_NO_PAD.decode(secret).ok()?).to_vec())

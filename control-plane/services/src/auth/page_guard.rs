@@ -1,7 +1,8 @@
-//! Checks the passwords of status pages, and the passes of visitors who have entered one.
+//! Verifies status page passwords, and the passes issued to visitors who have entered one.
 //!
-//! Guesses count only for their page and network, so they lock nobody else out. They are hashed one
-//! at a time, apart from sign-ins. Once a page's password was right, its digest decides without a hash.
+//! Attempts are rate limited per page and network, so they can't lock out other visitors. Passwords
+//! are hashed one at a time, in a separate queue from sign-ins. Once a page's password has been
+//! verified, later attempts are compared with a cached digest instead.
 
 use super::password::{PasswordError, Passwords};
 use super::recent::{Digest, RecentPasswords};
@@ -20,23 +21,23 @@ use std::time::{Duration, Instant};
 
 const RATE: Rate = Rate::per_minute(STATUS_GUESSES);
 
-/// Why a visitor is not admitted.
+/// The reason why a visitor is denied access to a status page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Refusal {
     Missing,
     Wrong,
-    /// Too many guesses. The next one may come after this time.
+    /// There were too many attempts. The visitor may retry after this delay.
     Wait(Duration),
     /// The password could not be checked.
     Busy,
 }
 
-/// What this process knows of guesses and right passwords.
+/// Verifies status page passwords, with a per-process rate limiter and cache.
 #[derive(Debug)]
 pub struct PageGuard {
     passwords: Passwords,
     digests: RecentPasswords,
-    /// By the stored hash.
+    /// Digests of verified passwords, keyed by the stored password hash.
     right: Mutex<BTreeMap<String, Digest>>,
     guesses: Mutex<Buckets<(StatusPageId, Network)>>,
     began: Instant,
@@ -55,8 +56,10 @@ impl Default for PageGuard {
 }
 
 impl PageGuard {
-    /// Checks what somebody in a network has entered for a page. A guess counts before it is checked,
-    /// so that a thousand at once cannot pass.
+    /// Verifies the password entered by `visitor`, which is a page ID and a client network.
+    ///
+    /// The attempt is counted before verification, so that concurrent requests can't bypass the
+    /// rate limit.
     pub async fn check(
         &self,
         visitor: (StatusPageId, Network),
@@ -80,6 +83,7 @@ impl PageGuard {
         if let Some(right) = known {
             return Ok(right == digest);
         }
+
         let hash = stored.hash.clone();
         let is_right =
             self.passwords.matches(entered.to_owned(), Some(hash.clone()), false).await?;
@@ -94,13 +98,13 @@ impl PageGuard {
     }
 }
 
-/// A text that admits its holder before `until`, for as long as the page has this password.
+/// Issues a pass that grants access to the page until `expires_at`, or until its password changes.
 pub fn pass(keys: &Keys, stored: &PagePassword, until: Timestamp) -> String {
     BASE64_URL_SAFE_NO_PAD
         .encode(keys.seal(place(stored).as_bytes(), &until.as_millis().to_be_bytes()))
 }
 
-/// Whether `text` is such a pass at `now`.
+/// Returns `true` if `token` is an unexpired pass for the page's current password.
 pub fn is_pass(keys: &Keys, stored: &PagePassword, text: &str, now: Timestamp) -> bool {
     let sealed = BASE64_URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
     let until = keys.open_sealed(place(stored).as_bytes(), &sealed).unwrap_or_default();

@@ -1,11 +1,11 @@
-//! Passwords: argon2id with 19 MiB, two passes, one lane.
+//! Password hashing with Argon2id (19 MiB, two passes, one lane).
 //!
-//! Each hash needs 19 MiB and a core, so [`Passwords`] runs only a few at once, and the others wait
-//! for a limited time. Sign-ins from known addresses have their own queue, so that a flood of
-//! guesses cannot block them.
+//! Each hash needs 19 MiB and a CPU core, so [`Passwords`] limits concurrency and queues other
+//! requests with a timeout. Sign-ins from known IP addresses use a separate queue, so that a
+//! brute-force attack can't block them.
 //!
-//! If an account does not exist, the password is compared with a random hash. So the response time
-//! does not show which accounts exist.
+//! If an account doesn't exist, the password is verified against a dummy hash, so that response
+//! times don't reveal which accounts exist.
 
 use crate::limits;
 use argon2::password_hash::PasswordHasher;
@@ -21,7 +21,7 @@ const PASSES: u32 = 2;
 const LANES: u32 = 1;
 const SALT_BYTES: usize = 16;
 
-/// Why a password was not hashed or compared.
+/// An error from hashing or verifying a password.
 #[derive(Debug, thiserror::Error)]
 pub enum PasswordError {
     #[error("too many passwords are being checked at once")]
@@ -32,11 +32,11 @@ pub enum PasswordError {
     Interrupted(#[source] tokio::task::JoinError),
 }
 
-/// Hashes and compares passwords, a few at a time.
+/// Hashes and verifies passwords with limited concurrency.
 #[derive(Debug)]
 pub struct Passwords {
     turns: Arc<Semaphore>,
-    /// For accounts that have signed in from this address before.
+    /// Permits reserved for sign-ins from an IP address that the account has used before.
     known_turns: Arc<Semaphore>,
     nobodys: OnceLock<String>,
 }
@@ -49,7 +49,7 @@ impl Default for Passwords {
 }
 
 impl Passwords {
-    /// With a queue of its own, in which so many hashes run at once.
+    /// Creates a hasher with its own queue that runs up to `concurrency` hashes at once.
     pub(super) fn with_turns(turns: usize) -> Self {
         Self {
             turns: Arc::new(Semaphore::new(turns)),
@@ -59,7 +59,7 @@ impl Passwords {
     }
 }
 
-/// Checks a new password.
+/// Validates the length of a new password.
 pub fn check(password: &str) -> Result<(), FieldProblem> {
     let rule = if password.chars().count() < limits::PASSWORD_MIN_CHARS {
         "must be at least 8 characters"
@@ -72,7 +72,7 @@ pub fn check(password: &str) -> Result<(), FieldProblem> {
 }
 
 impl Passwords {
-    /// The PHC string to store for `password`.
+    /// Hashes `password` and returns the PHC string to store.
     pub async fn hash(&self, password: String) -> Result<String, PasswordError> {
         let turn = turn(&self.turns).await?;
         let salt: [u8; SALT_BYTES] = hyperverge_control_base::clock::rng().random();
@@ -83,8 +83,8 @@ impl Passwords {
         work.await.map_err(PasswordError::Interrupted)?
     }
 
-    /// Whether `password` matches `stored`. Without a stored hash, it takes the same time and
-    /// returns false.
+    /// Returns `true` if `password` matches the `stored` hash. Without a stored hash, takes just as
+    /// long and returns `false`.
     pub async fn matches(
         &self,
         password: String,
@@ -94,15 +94,17 @@ impl Passwords {
         if password.len() > limits::PASSWORD_MAX_BYTES {
             return Ok(false);
         }
+
         let turns = if from_known_address { &self.known_turns } else { &self.turns };
         let turn = turn(turns).await?;
-        // An account of the sign-in provider has an empty hash.
+        // SSO accounts have an empty hash, which is treated as having no password.
         let stored = stored.filter(|hash| !hash.is_empty());
         let exists = stored.is_some();
         let against = match stored {
             Some(hash) => hash,
             None => self.nobodys()?,
         };
+
         let work = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             let parsed =
@@ -123,7 +125,8 @@ impl Passwords {
     }
 }
 
-/// The permit belongs to the work, which continues even if the request is cancelled.
+/// Waits for a hashing permit. The permit is owned so that it can move into the blocking task,
+/// which keeps running even if the request is cancelled.
 async fn turn(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, PasswordError> {
     let turn = Arc::clone(turns).acquire_owned();
     match tokio::time::timeout(limits::PASSWORD_HASH_WAIT, turn).await {
@@ -156,6 +159,7 @@ mod tests {
         assert!(stored.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{stored}");
         let again = passwords.hash("correct horse".into()).await.expect("hashes");
         assert_ne!(stored, again, "each has a salt of its own");
+
         for (password, right) in [("correct horse", true), ("correct horsf", false), ("", false)] {
             let matches = passwords.matches(password.into(), Some(stored.clone()), false).await;
             assert_eq!(matches.expect("compares"), right, "{password}");

@@ -1,8 +1,8 @@
-//! Passwords that were correct a short time ago.
+//! A cache of recently verified passwords.
 //!
-//! Without this, a program that sends its password with every request would need an argon2 hash
-//! each time. Only a digest is kept, with a random key of this process. It includes the stored
-//! hash, so a changed password takes effect at once.
+//! Without this cache, a client that sends its password with every request would need an Argon2
+//! hash each time. Only an HMAC digest is kept, using a random per-process key. The digest covers
+//! the stored hash, so password changes take effect immediately.
 
 use crate::limits::{RECENT_PASSWORD, RECENT_PASSWORDS};
 use hmac::{Hmac, KeyInit, Mac};
@@ -12,10 +12,10 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 use std::time::Instant;
 
-/// The digest of an account's password.
+/// A keyed digest of a password and its account's stored hash.
 pub type Digest = [u8; 32];
 
-/// The digests, each with the time of its comparison.
+/// A cache of password digests and when each was last verified.
 #[derive(Debug)]
 pub struct RecentPasswords {
     key: [u8; 32],
@@ -29,7 +29,7 @@ impl Default for RecentPasswords {
 }
 
 impl RecentPasswords {
-    /// The digest of `password` for the account with this stored hash.
+    /// Returns the digest of `password` for the account whose password hash is `stored`.
     pub fn digest(&self, stored: &str, password: &str) -> Digest {
         let mut mac =
             Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC takes a key of any length");
@@ -39,13 +39,13 @@ impl RecentPasswords {
         mac.finalize().into_bytes().into()
     }
 
-    /// Whether the password was correct a short time ago.
+    /// Returns `true` if the password with this digest was verified recently.
     pub fn contains(&self, digest: &Digest, now: Instant) -> bool {
         let compared = self.lock();
         compared.get(digest).is_some_and(|at| now.saturating_duration_since(*at) < RECENT_PASSWORD)
     }
 
-    /// Notes that the password is correct.
+    /// Records that the password with this digest has been verified.
     pub fn add(&self, digest: Digest, now: Instant) {
         let mut compared = self.lock();
         if compared.len() >= RECENT_PASSWORDS {

@@ -1,4 +1,4 @@
-//! Writes the decisions about monitors.
+//! Stores the results of evaluating monitors.
 
 use super::large::OutageSize;
 use super::{EvaluationSummary, LoadedMonitor, load};
@@ -15,8 +15,10 @@ use hyperverge_control_store::{StoreError, Tx, record};
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
 
-/// Writes region states, verdicts and incidents. Takes the incident changes out of `monitors`, and
-/// leaves the rest for the decision about confirmation checks.
+/// Stores the evaluated region states, verdicts and incidents.
+///
+/// The incident changes are moved out of `monitors`. The remaining changes are left for planning
+/// confirmation checks.
 pub async fn apply(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -25,6 +27,7 @@ pub async fn apply(
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = write(tx, organisation_id, monitors, now).await?;
+
     let warning = monitors.iter().filter(|one| one.changes.has_warning_left);
     let ids: Vec<MonitorId> = warning.map(|one| one.snapshot.state.monitor_id).collect();
     if !ids.is_empty() {
@@ -47,6 +50,7 @@ async fn write(
     let (mut rows, mut steady, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
     let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());
     let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
+
     let size = OutageSize::read(tx, organisation_id, monitors, now).await?;
     let outlook = |one: &mut LoadedMonitor| Outlook {
         monitor_id: one.snapshot.state.monitor_id,
@@ -54,6 +58,7 @@ async fn write(
         recent: one.changes.recent.take(),
     };
     let outlooks: Vec<Outlook> = monitors.iter_mut().map(outlook).collect();
+
     let mut waits = BTreeMap::new();
     for monitor in monitors {
         let wait = size.wait_for_regions(monitor, now);
@@ -70,12 +75,14 @@ async fn write(
             summary.verdicts += usize::from(changed);
             verdicts.push(next);
         }
+
         let monitor_id = state.monitor_id;
         waits.extend(wait.map(|until| (monitor_id, until)));
-        // The verdicts of a job stay as they are written.
+        // The verdict history of heartbeat monitors is never recalculated.
         if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
             outdated.extend(monitor.changes.outdated.map(|since| (monitor_id, since)));
         }
+
         let Some(new) = incident_change(monitor)? else { continue };
         match &new.incident {
             None if new.change.intent.is_some_and(|it| !it.quiet) => opened.push(monitor_id),
@@ -88,6 +95,7 @@ async fn write(
         }
         changes.push(new);
     }
+
     states::put_rows(tx, organisation_id, &rows).await?;
     states::delete_rows_at(tx, organisation_id, &steady).await?;
     summary.reached = incidents::newly_reached(tx, organisation_id, &changes).await?;
@@ -95,11 +103,14 @@ async fn write(
     summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
     states::set_outlooks(tx, organisation_id, &outlooks).await?;
+
     record::mark(tx, organisation_id, &outdated, MarkReason::Evaluation(&waits), now).await?;
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));
     record::hold_ends(tx, organisation_id, &resolved, now).await?;
-    // The end of an outage must not arrive after the beginning of the next one.
+    // Expedite pending recovery notifications, so that they don't arrive after the next outage's
+    // alert.
     record::hurry_ends(tx, organisation_id, &opened, now).await?;
+
     for NewChange { subject, change, .. } in &changes {
         summary.note(&subject.name, change);
     }
@@ -113,6 +124,7 @@ fn incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, Sto
     let watched = &monitor.snapshot.monitor;
     let (id, name) = (watched.monitor_id.to_string(), watched.spec.name.clone());
     let subject = Subject { kind: SubjectKind::Monitor, id, name };
+
     let recovered_at = monitor.changes.recovered_at;
     let (track, incident) = match monitor.incident.take() {
         Some(_) if change.kind() == EventKind::Opened => (Track::Outage, None),

@@ -1,4 +1,4 @@
-//! Opens and resolves the incident of a channel that keeps failing.
+//! Opens and resolves incidents for persistently failing notification channels.
 
 use hyperverge_control_core::incident::{Condition, Ending, channel as condition};
 use hyperverge_control_core::subject::SubjectKind;
@@ -18,7 +18,7 @@ pub async fn report_no_more(
     follow(tx, channel, condition::unwatched(&channel.name, Ending::Deleted), now).await.map(drop)
 }
 
-/// Opens or resolves the incident of a channel. Returns whether it did.
+/// Opens or resolves a channel's incident. Returns `true` if the incident changed.
 pub async fn evaluate_channel(
     tx: &mut Tx,
     channel: &Channel,

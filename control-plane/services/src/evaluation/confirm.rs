@@ -1,7 +1,8 @@
-//! Asks for confirmation checks: reads what the decision needs, and writes its result.
+//! Plans and stores requests for confirmation checks.
 //!
-//! The caller has locked the monitors. If the limits leave room, this module also locks the organisation
-//! until the commit. So replicas decide one after the other, and the limits hold for all of them together.
+//! The caller must have locked the monitors. If the rate limits allow any new checks, the
+//! organisation is also locked until the commit. This serialises decisions across replicas, so that
+//! the limits apply to all replicas combined.
 
 use super::LoadedMonitor;
 use hyperverge_control_base::clock;
@@ -12,13 +13,13 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, confirmations, organisations};
 use std::collections::BTreeMap;
 
-/// What was asked, for metrics and for tasks to wake after the commit.
+/// Confirmation activity in a transaction, used to update metrics and wake tasks after the commit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Confirmed {
     pub asked: u64,
-    /// How often nothing was asked, by reason.
+    /// Number of confirmation rounds that were skipped, keyed by reason.
     pub skipped: BTreeMap<&'static str, u64>,
-    /// Rounds that have all their answers.
+    /// Number of rounds that have received all of their results.
     pub settled: u64,
 }
 
@@ -32,7 +33,8 @@ impl Confirmed {
     }
 }
 
-/// Asks all regions of each monitor that began to fail, or is due to be checked again.
+/// Requests confirmation checks from all regions for each monitor that has started failing or is
+/// due for a recheck.
 pub async fn ask(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -46,16 +48,19 @@ pub async fn ask(
     if ids.is_empty() {
         return Ok(confirmed);
     }
+
     let mut budget = recent(tx, organisation_id, now).await?;
     let wanted = began.clone().filter(|one| budget.has_room(&one.snapshot.monitor, &one.changes));
     let wanted: Vec<MonitorId> = wanted.map(|one| one.snapshot.monitor.monitor_id).collect();
-    // In a large outage the limits are mostly reached, and a refusal needs no lock.
+    // Only take the lock if a check may be requested. In a large outage, the budget is usually
+    // exhausted.
     if !wanted.is_empty() {
         organisations::lock(tx, organisation_id).await?;
         budget = recent(tx, organisation_id, now).await?;
         budget.targets = confirmations::confirmation_targets(tx, organisation_id, wanted).await?;
     }
     budget.newest = confirmations::newest(tx, organisation_id, ids, now).await?;
+
     let evaluated = began.map(|one| (&one.snapshot.monitor, &one.changes));
     let decided = confirm(evaluated, budget, &mut clock::new_id, now);
     for (confirmation, regions) in &decided.asked {
@@ -69,7 +74,7 @@ pub async fn ask(
     Ok(confirmed)
 }
 
-/// A budget that has only the counts of recent confirmations.
+/// Loads a budget in which only the counts of recent confirmations are filled in.
 pub(super) async fn recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,5 @@
-//! Ends the verdict and the incidents of a monitor that is deleted, disabled or restored.
+//! Resets the verdict and resolves the incidents of a monitor that is deleted, disabled or
+//! restored.
 
 use super::EvaluationSummary;
 use futures_util::future::BoxFuture;
@@ -14,9 +15,10 @@ use hyperverge_control_store::{StoreError, Tx, confirmations, record};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 
-/// Resets the monitor's verdict and region states, and resolves its incidents. Call this in the
-/// transaction of the change, before the row of a deleted monitor is removed. Wake the correlator
-/// after the commit if [`EvaluationSummary::intents`] is above 0.
+/// Resets the monitor's verdict and region states, and resolves its incidents.
+///
+/// Call this in the transaction that changes the monitor, and before removing a deleted monitor's
+/// row. After the commit, wake the correlator if [`EvaluationSummary::intents`] is non-zero.
 pub async fn end(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -28,7 +30,7 @@ pub async fn end(
     end_all(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
 }
 
-/// Like [`end`], for any number of monitors.
+/// Like [`reset_monitor`], but for multiple monitors.
 pub fn end_all<'a>(
     tx: &'a mut Tx,
     organisation_id: OrganisationId,
@@ -43,6 +45,7 @@ pub fn end_all<'a>(
             EvaluationSummary { verdicts: locked.len(), ..EvaluationSummary::default() };
         let mut recovered: BTreeMap<MonitorId, Timestamp> =
             locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
+
         let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
         reset(tx, organisation_id, locked, now).await?;
         if stops_checks {
@@ -50,8 +53,10 @@ pub fn end_all<'a>(
         }
         states::delete_rows(tx, organisation_id, ids.clone()).await?;
         confirmations::end(tx, organisation_id, ids.clone(), now).await?;
+
         let kind = SubjectKind::Monitor;
-        // An outage, the warning before it, and the warning of a certificate.
+        // A monitor can have three open incidents: an outage, a warning that preceded it, and a
+        // certificate warning. Each pass resolves one of them.
         for of_certificates in [false, false, true] {
             let ids = ids.iter().map(MonitorId::to_string).collect();
             let mut found =
@@ -74,6 +79,7 @@ pub fn end_all<'a>(
                         is_uncertain: false,
                     });
                 }
+
                 let (subject, track) = (Subject { kind, id, name: name.clone() }, incident.track);
                 let (incident, recovered_at) = (Some(incident), recovered.remove(&monitor_id));
                 changes.push(NewChange {
@@ -85,6 +91,7 @@ pub fn end_all<'a>(
                     recovered_at,
                 });
             }
+
             incidents::record_all(tx, organisation_id, &changes, now).await?;
             record::hold_ends(tx, organisation_id, &ends, now).await?;
         }
@@ -92,7 +99,7 @@ pub fn end_all<'a>(
     })
 }
 
-/// Makes the verdicts unknown, and forgets the recent checks.
+/// Sets the verdicts to unknown and clears the recent checks.
 async fn reset(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -111,6 +118,7 @@ async fn reset(
     };
     let next: Vec<MonitorState> = locked.into_iter().map(unknown).collect();
     states::set_verdicts(tx, organisation_id, &next).await?;
+
     let outdated =
         next.iter().map(|it| (it.monitor_id, Outdated { from: now, is_late: false })).collect();
     record::mark(
@@ -121,6 +129,7 @@ async fn reset(
         now,
     )
     .await?;
+
     let outlooks: Vec<_> = next
         .iter()
         .map(|it| states::Outlook::with_recent(it.monitor_id, Default::default()))

@@ -1,4 +1,4 @@
-//! Resolves a flapping incident before its wait is over.
+//! Resolves a flapping incident before its settling period has elapsed.
 
 use super::{EvaluationSummary, LoadedMonitor, apply, load};
 use futures_util::future::BoxFuture;
@@ -8,7 +8,10 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::{StoreError, Tx, states};
 
-/// Writes nothing if it refuses. `by` names the person. Wake the correlator after the commit.
+/// Resolves a flapping incident on behalf of the user named `resolved_by`.
+///
+/// Nothing is written if the request is rejected. The caller must wake the correlator after the
+/// commit.
 pub fn end_wait<'a>(
     tx: &'a mut Tx,
     organisation_id: OrganisationId,
@@ -21,12 +24,16 @@ pub fn end_wait<'a>(
             states::lock(tx, organisation_id, Vec::from_iter(incident.monitor_id())).await?;
         let mut monitors = load(tx, organisation_id, locked).await?;
         let now = tx.now().await?;
-        // A warning rests while an outage of its monitor is open.
-        let follows =
-            |it: &&mut LoadedMonitor| it.incident.as_ref().is_some_and(|it| it.id == incident.id);
+
+        // The incident must be the monitor's active one. A warning is inactive while the monitor
+        // has an open outage.
+        let follows = |loaded: &&mut LoadedMonitor| {
+            loaded.incident.as_ref().is_some_and(|active| active.id == incident.id)
+        };
         let Some(monitor) = monitors.iter_mut().find(follows) else {
             return Ok(Err(WaitRefusal::NotFlapping));
         };
+
         match core::end_wait(&mut monitor.snapshot, by, group_wait_ms, now) {
             Ok(changes) => monitor.changes = changes,
             Err(refusal) => return Ok(Err(refusal)),

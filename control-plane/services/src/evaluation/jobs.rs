@@ -1,4 +1,4 @@
-//! Evaluates heartbeat monitors, whose jobs report by themselves.
+//! Evaluates heartbeat monitors, which receive pings from jobs instead of running checks.
 
 use super::{EvaluationSummary, evaluate_locked};
 use futures_util::future::BoxFuture;
@@ -12,7 +12,8 @@ use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx, heartbeats};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
-/// Evaluates these monitors, and stores when each may change next without a report.
+/// Evaluates the locked monitors, and schedules each for re-evaluation at the next time its state
+/// could change without a ping.
 pub fn evaluate_jobs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -23,6 +24,7 @@ pub fn evaluate_jobs(
     Box::pin(async move {
         let ids: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
         let summary = evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await?;
+
         let reported = heartbeats::reported(tx, organisation_id, ids.clone()).await?;
         for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
             let known = reported.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
@@ -34,7 +36,8 @@ pub fn evaluate_jobs(
     })
 }
 
-/// Stores a report as of its arrival, and evaluates the job. `None` if the job does not exist.
+/// Stores a ping with its arrival time and evaluates the monitor. Returns `None` if the monitor
+/// doesn't exist.
 pub async fn add_report(
     tx: &mut Tx,
     job @ (organisation_id, _): (OrganisationId, MonitorId),
@@ -46,6 +49,7 @@ pub async fn add_report(
     else {
         return Ok(None);
     };
+
     reported.take(&spec, report.kind, report.exit_code, report.at);
     heartbeats::add(tx, job, report, &reported).await?;
     let now = tx.now().await?.max(report.at);
@@ -53,8 +57,10 @@ pub async fn add_report(
     Ok(Some(summary))
 }
 
-/// Locks a job and returns its reports, before a report or an edit changes them. If it was overdue
-/// `at` that time and nobody has noticed yet, it is evaluated first, so that this does not count as up.
+/// Locks a heartbeat monitor and loads its state, in preparation for a ping or an edit.
+///
+/// If the monitor was overdue at `as_of` but is still stored as up, it is evaluated first so that
+/// the gap isn't counted as uptime.
 pub async fn lock_job(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -66,6 +72,7 @@ pub async fn lock_job(
         heartbeats::reported(tx, organisation_id, vec![monitor_id]).await?.remove(&monitor_id);
     let spec = states::specs(tx, organisation_id, &[monitor_id]).await?.pop();
     let Some((reported, (.., spec))) = reported.zip(spec) else { return Ok(None) };
+
     let (now, mut summary) = (tx.now().await?, EvaluationSummary::default());
     let Standing { fault, no_data, .. } = standing(&spec, &reported, at);
     let is_up = locked.iter().any(|state| state.verdict == Verdict::Up);
@@ -76,7 +83,7 @@ pub async fn lock_job(
     Ok(Some(LockedJob { locked, spec, reported, summary }))
 }
 
-/// What [`lock_job`] has read and changed.
+/// A heartbeat monitor locked by [`lock_job`], with any changes from evaluating it.
 #[derive(Debug)]
 pub struct LockedJob {
     pub locked: Vec<MonitorState>,
@@ -85,7 +92,7 @@ pub struct LockedJob {
     pub summary: EvaluationSummary,
 }
 
-/// When the job's state may change, or its lack of data is worth a notification.
+/// Returns the next time at which the job's state could change or a no-data notification is due.
 fn next_look(standing: &Standing, now: Timestamp) -> Timestamp {
     let no_data = standing.no_data.as_ref();
     let notified_at = no_data.map(|it| it.missing_since.saturating_add(NO_DATA_AFTER_MS));

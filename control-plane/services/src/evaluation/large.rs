@@ -1,4 +1,5 @@
-//! Saves work when many monitors are evaluated together. Small outages are simply evaluated each second.
+//! Optimisations for evaluating many monitors at once. Monitors in a small outage are simply
+//! re-evaluated every second.
 
 use super::{LoadedMonitor, confirm};
 use crate::limits::{HUGE_OUTAGE, LARGE_OUTAGE};
@@ -11,9 +12,9 @@ use hyperverge_control_store::{StoreError, Tx, states};
 
 pub(super) enum OutageSize {
     Small,
-    /// With the recent confirmations.
+    /// A large outage, in which rechecks are limited by the number of recent confirmations.
     Large(ConfirmationBudget),
-    /// Too large for extra checks.
+    /// An outage so large that rechecks are disabled.
     Huge,
 }
 
@@ -53,7 +54,7 @@ impl OutageSize {
         }
     }
 
-    /// Until when an evaluated monitor needs no other evaluation, or 0.
+    /// Returns the time until which the monitor can skip evaluation, or zero if it can't.
     pub(super) fn unchanged_until(&self, one: &LoadedMonitor, now: Timestamp) -> Timestamp {
         match self {
             Self::Small => Timestamp::UNIX_EPOCH,

@@ -1,4 +1,4 @@
-//! Reads everything that decisions about monitors depend on.
+//! Loads the state needed to evaluate monitors.
 
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::{MonitorChanges, MonitorSnapshot};
@@ -9,17 +9,17 @@ use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeMap;
 
-/// A monitor between loading and writing.
+/// A monitor that has been loaded for evaluation, with the changes to write back.
 #[derive(Debug)]
 pub struct LoadedMonitor {
     pub snapshot: MonitorSnapshot,
-    /// The stored incident, if one is open.
+    /// The monitor's open incident, if any.
     pub(super) incident: Option<Incident>,
-    /// The decisions; empty until the monitor is evaluated.
+    /// The result of the evaluation. Empty until the monitor has been evaluated.
     pub changes: MonitorChanges,
 }
 
-/// Loads the monitors that [`states::lock`] returned, without deleted ones.
+/// Loads monitors that have been locked with [`states::lock`], skipping any that were deleted.
 pub async fn load(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -29,12 +29,14 @@ pub async fn load(
     let unknown = locked.iter().filter(|state| state.verdict == Verdict::Unknown);
     let unknown = unknown.map(|state| state.monitor_id).collect();
     let delays = states::delayed_until(tx, organisation_id, unknown).await?;
+
     let mut states: BTreeMap<MonitorId, MonitorState> =
         locked.into_iter().map(|state| (state.monitor_id, state)).collect();
     let watched = states::watched(tx, organisation_id, &ids).await?;
     let subjects = ids.iter().map(MonitorId::to_string).collect();
     let mut open =
         incidents::open_of_all(tx, organisation_id, SubjectKind::Monitor, subjects).await?;
+
     let loaded = watched.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;
         let (incident, open) = open.remove(&monitor.monitor_id.to_string()).unzip();

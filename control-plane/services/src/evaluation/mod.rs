@@ -1,15 +1,17 @@
-//! Steps 5 and 6 in a transaction: load monitors, decide, write the changes.
+//! Updates verdicts and incidents within a transaction (steps 5 and 6 in `ARCHITECTURE.md`).
 //!
-//! `hyperverge_control_core::evaluation` decides. These call it:
+//! This module loads monitors, evaluates them with `hyperverge_control_core::evaluation`, and
+//! writes the changes.
 //!
-//! | caller | because |
+//! | Caller | Trigger |
 //! |---|---|
-//! | ingest | results arrived |
-//! | liveness, planner | results or agents are missing |
-//! | correlator | an agent became distrusted, or trusted again |
-//! | API | a monitor ended ([`end()`]), or a person ends a wait ([`end_wait()`]) |
+//! | Ingest | New results arrived |
+//! | Liveness, planner | Results or agents are missing |
+//! | Correlator | An agent lost or regained trust |
+//! | API | A monitor was stopped ([`reset_monitor()`]) |
+//! | API | A user resolved a flapping incident ([`resolve_flapping()`]) |
 //!
-//! Verdict, incident, timeline and pending notification are committed together or not at all.
+//! The verdict, incident, timeline and pending notification are committed atomically.
 
 mod apply;
 mod channels;
@@ -36,7 +38,7 @@ pub use jobs::{LockedJob, add_report, evaluate_jobs, lock_job};
 pub use load::{LoadedMonitor, load};
 pub use summary::EvaluationSummary;
 
-/// Locks and evaluates these monitors.
+/// Locks and evaluates the given monitors.
 pub async fn evaluate(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -48,7 +50,7 @@ pub async fn evaluate(
     evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await
 }
 
-/// Evaluates the monitors that [`states::lock`] returned.
+/// Evaluates monitors that have already been locked with [`states::lock`].
 pub fn evaluate_locked(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -65,8 +67,10 @@ pub fn evaluate_locked(
     })
 }
 
-/// Like [`evaluate`], and asks the regions of those monitors that are due to be checked again. Also
-/// returns how many rounds of checks it has asked for. Monitors that are locked stay due for the next call.
+/// Like [`evaluate`], but also requests any rechecks that are due and returns how many rounds were
+/// requested.
+///
+/// Monitors locked by another transaction are skipped and remain due.
 pub fn evaluate_and_recheck(
     tx: &mut Tx,
     organisation_id: OrganisationId,

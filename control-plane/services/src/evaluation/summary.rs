@@ -1,4 +1,4 @@
-//! What evaluations changed, for metrics and for tasks to wake after the commit.
+//! Summarises evaluations, so that metrics can be updated and tasks woken after the commit.
 
 use crate::metrics::Metrics;
 use crate::spans::IncidentEvent;
@@ -6,23 +6,23 @@ use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::incident::{Change, EventKind};
 use hyperverge_logging::info;
 
-/// What one or more evaluations changed.
+/// The changes made by one or more evaluations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EvaluationSummary {
-    /// The scopes of opened incidents.
+    /// The scope of each newly opened incident.
     pub opened: Vec<Scope>,
     /// Scopes that open incidents reached for the first time.
     pub reached: Vec<Scope>,
-    /// Pending notifications that were written. The correlator must handle them.
+    /// Number of notification intents created for the correlator to process.
     pub intents: usize,
-    /// Verdicts that changed.
+    /// Number of verdicts that changed.
     pub verdicts: usize,
-    /// The changes of monitors' incidents, for their spans.
+    /// Changes to monitor incidents, for export as OpenTelemetry spans.
     pub events: Vec<IncidentEvent>,
 }
 
 impl EvaluationSummary {
-    /// Adds what another step changed.
+    /// Merges another summary into this one.
     pub fn add(&mut self, other: Self) {
         self.opened.extend(other.opened);
         self.reached.extend(other.reached);
@@ -31,7 +31,7 @@ impl EvaluationSummary {
         self.events.extend(other.events);
     }
 
-    /// Adds and logs one change of an incident.
+    /// Logs an incident change and adds it to the summary.
     pub fn note(&mut self, subject: &str, change: &Change) {
         self.opened.extend((change.kind() == EventKind::Opened).then_some(change.scope));
         self.intents += usize::from(change.intent.is_some());
@@ -41,7 +41,7 @@ impl EvaluationSummary {
         );
     }
 
-    /// Counts the incidents in the metrics. Call this after the commit.
+    /// Updates the incident metrics. Call this after the commit.
     pub fn count(&self, metrics: &Metrics) {
         for scope in &self.opened {
             metrics.incidents_created_total.with_label_values(&[scope.as_str()]).inc();

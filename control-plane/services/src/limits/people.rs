@@ -1,19 +1,19 @@
-//! Limits of accounts, tokens and the sign-in provider.
+//! Limits for accounts, tokens and SSO.
 
 use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
-/// People and open invitations of an organisation.
+/// Maximum number of users per organisation, including pending invitations.
 pub const PEOPLE: usize = 2_000;
-/// How long a user may take to sign in at the provider.
+/// How long a user has to complete a sign-in at the SSO provider.
 pub const JOURNEY: Duration = Duration::from_secs(600);
-/// The longest answer of the sign-in provider, bytes.
+/// Maximum size of a response from the SSO provider.
 pub const FETCHED_BYTES: usize = 1024 * 1024;
-/// The longest `sub` of OpenID Connect, bytes.
+/// Maximum length of an OpenID Connect `sub` claim.
 pub const SUBJECT_BYTES: usize = 255;
-/// When the sign-in provider is asked again after it gave no answer about the person, ms.
+/// Delay before retrying after an inconclusive attempt to revalidate a user with the SSO provider.
 pub const PROVIDER_RETRY_MS: TimeDelta = TimeDelta::from_hours(1);
-/// People about whom it is asked in one round.
+/// Maximum number of users revalidated with the SSO provider per run.
 pub const PROVIDER_CHECKS: usize = 100;
-/// How long its answer confirms a person, ms.
+/// How long the SSO provider's confirmation of a user remains valid.
 pub const CONFIRMED_FOR_MS: TimeDelta = super::PROVIDER_CHECK_MS.saturating_mul(2);

@@ -1,18 +1,19 @@
-//! Limits of objectives, reports and corrections.
+//! Limits for SLOs, reports and corrections.
 
-/// Monitors whose pasts are in memory together.
+/// Maximum number of monitor histories loaded into memory at once.
 pub const PASTS_READ: usize = 100;
-/// Days of one monitor whose checks are in memory together, to find its slow times.
+/// Number of days of a monitor's checks loaded at once when searching for slow periods.
 pub const SLOW_DAYS_READ: usize = 8;
-/// Monitors of one report.
+/// Maximum number of monitors in a report.
 pub const REPORT_MONITORS: usize = 20_000;
-/// Outages that a report lists. Its figures count all.
+/// Maximum number of outages listed in a report. The totals still include all outages.
 pub const REPORT_OUTAGES: usize = 50_000;
-/// Values of the label by which a report is asked to group.
+/// Maximum number of distinct values for the label that a report is grouped by.
 pub const REPORT_GROUPS: usize = 1_000;
-/// Groups of a report that is asked for no label. The labels with the fewest values are used.
+/// Maximum number of groups when a report doesn't specify a label to group by. The labels with the
+/// fewest values are chosen.
 pub const REPORT_DEFAULT_GROUPS: usize = 50;
-/// Reports that a process makes at once. Others wait.
+/// Maximum number of reports generated concurrently per process. Further requests are queued.
 pub const REPORTS_AT_ONCE: usize = 1;
-/// Connections with which one report reads.
+/// Number of database connections used to generate a report.
 pub const REPORT_READERS: usize = 2;

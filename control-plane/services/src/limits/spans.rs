@@ -1,12 +1,14 @@
-//! Limits of the export of OpenTelemetry spans.
+//! Limits for exporting OpenTelemetry spans.
 
 use std::time::Duration;
 
-/// Sampled checks that wait for that. As many again may wait if they changed an incident.
+/// Maximum number of sampled checks queued for export. Checks that changed an incident have an
+/// additional allowance of the same size.
 pub const SPAN_CHECKS: usize = 2_000;
-/// Spans that wait for the collector, unless `OTEL_BSP_MAX_QUEUE_SIZE` is set.
+/// Maximum number of spans queued for the collector, unless overridden by
+/// `OTEL_BSP_MAX_QUEUE_SIZE`.
 pub const SPAN_QUEUE: usize = 16_384;
-/// How long the collector has to answer, unless `OTEL_EXPORTER_OTLP_TIMEOUT` is set.
+/// Timeout for requests to the collector, unless overridden by `OTEL_EXPORTER_OTLP_TIMEOUT`.
 pub const SPAN_EXPORT: Duration = Duration::from_secs(10);
-/// How long a stopping process tries to export its last spans.
+/// Timeout for flushing the remaining spans at shutdown.
 pub const SPAN_FLUSH: Duration = Duration::from_millis(500);

@@ -1,15 +1,16 @@
-//! Limits of the subscribers of status pages.
+//! Limits for notifying status page subscribers.
 
 use hyperverge_control_core::status_page::Places;
 use std::time::Duration;
 
-/// How long one message to a subscriber may take.
+/// Timeout for sending one message to a subscriber.
 pub const STATUS_LETTER: Duration = Duration::from_secs(30);
-/// Mails to subscribers that one process sends at once. They all go to one server.
+/// Per-process concurrency limits for subscriber emails, which all go through the same SMTP server.
 pub const STATUS_MAILS: Places = Places { page: 8, organisation: 32, total: 64 };
-/// The same for webhooks.
+/// Per-process concurrency limits for subscriber webhooks.
 pub const STATUS_WEBHOOKS: Places = Places { page: 16, organisation: 64, total: 192 };
-/// The same for subscribers of one kind whose last attempt failed.
+/// Per-process concurrency limits for subscribers whose last attempt failed, applied separately to
+/// emails and webhooks.
 pub const STATUS_RETRIES: Places = Places { page: 8, organisation: 16, total: 32 };
-/// How often a process polls for messages to subscribers if nothing wakes it.
+/// How often a process polls for pending subscriber messages when it isn't signalled.
 pub const STATUS_LETTER_POLL: Duration = Duration::from_secs(15);

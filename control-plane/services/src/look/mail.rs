@@ -1,4 +1,4 @@
-//! The parts of a mail in HTML: tables with inline styles, and nothing to download.
+//! Building blocks for HTML emails, using tables and inline styles with no external resources.
 
 use super::light;
 use maud::{DOCTYPE, Markup, html};
@@ -12,14 +12,14 @@ const BUTTON: &str = "display:inline-block;margin:0 8px 8px 0;padding:10px 16px;
 const CELL: &str = "padding:8px 0;border-top:1px solid var(--line)";
 const LABEL: &str = "padding-right:16px;font-weight:normal;color:var(--text-3);word-break:normal";
 
-/// The colours of a mail's head.
+/// The colour scheme of an email's header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone<'a> {
     Down,
     Warning,
     Up,
     Neutral,
-    /// A status page's own colour, if it has one.
+    /// Uses a status page's brand colour, or the default accent colour if it has none.
     Page(Option<&'a str>),
 }
 
@@ -38,15 +38,15 @@ impl Tone<'_> {
     }
 }
 
-/// A whole mail.
+/// The content of an HTML email.
 #[derive(Debug)]
 pub struct Mail<'a> {
     pub tone: Tone<'a>,
-    /// The small line above the title.
+    /// A short caption shown above the title.
     pub label: &'a str,
     pub title: &'a str,
     pub body: Markup,
-    /// Why the reader gets it.
+    /// Explains why the recipient is receiving the email.
     pub footer: &'a str,
 }
 
@@ -94,7 +94,7 @@ fn layout(style: &str, rows: &Markup) -> Markup {
     html! { table role="presentation" width="100%" cellpadding="0" cellspacing="0" style=(light(style)) { (rows) } }
 }
 
-/// Links by their labels. The first one stands out.
+/// Renders `(label, URL)` pairs as buttons, with the first styled as the primary action.
 pub fn buttons(links: &[(&str, String)]) -> Markup {
     let main = "background:var(--accent);color:var(--on-accent);border:1px solid var(--accent)";
     let other = "color:var(--text);border:1px solid var(--line-field)";
@@ -109,7 +109,7 @@ pub fn buttons(links: &[(&str, String)]) -> Markup {
     }
 }
 
-/// A row for each label and its value.
+/// Renders a table with one row per `(label, value)` pair.
 pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Markup {
     let (label_style, value_style) = (light(&format!("{CELL};{LABEL}")), light(CELL));
     html! {
@@ -124,7 +124,7 @@ pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Markup {
     }
 }
 
-/// A list with its heading, or nothing without items.
+/// Renders a list with a heading, or nothing if `items` is empty.
 pub fn list(title: &str, items: &[impl maud::Render]) -> Markup {
     let style = light(CELL);
     html! {

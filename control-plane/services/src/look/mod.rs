@@ -1,12 +1,13 @@
-//! The console's look, for mails, reports and the pages behind their links.
+//! The web console's theme, reused in emails, reports and the pages they link to.
 
 pub mod mail;
 
 /// The console's colours and sizes, as CSS variables.
 pub const TOKENS: &str = include_str!("../../../console/src/styles/tokens.css");
 
-/// Replaces each `var(--name)` by its value in the light scheme. Mail programs know no variables,
-/// and paper is white.
+/// Replaces each `var(--name)` with its value from the light theme.
+///
+/// Email clients don't support CSS variables, and the light theme is suitable for printing.
 pub fn light(css: &str) -> String {
     let mut parts = css.split("var(");
     let mut plain = parts.next().unwrap_or_default().to_owned();

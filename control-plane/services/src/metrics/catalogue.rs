@@ -1,4 +1,4 @@
-//! Registers metrics, and keeps what the documentation needs.
+//! Registers metrics and collects their descriptions for the documentation.
 
 use prometheus::core::Collector;
 use prometheus::{
@@ -6,15 +6,15 @@ use prometheus::{
     IntGaugeVec, Opts, Registry,
 };
 
-/// A metric as it is documented.
+/// The documentation for one metric.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
     pub name: &'static str,
-    /// counter, gauge or histogram.
+    /// The metric type: `counter`, `gauge` or `histogram`.
     pub kind: &'static str,
     pub labels: Vec<&'static str>,
     pub help: &'static str,
-    /// Why it has no series from the start, if that is so.
+    /// Explains why the metric's series aren't created at startup, or `None` if they are.
     pub later: Option<&'static str>,
 }
 
@@ -30,7 +30,7 @@ pub(super) struct Catalogue {
     pub(super) entries: Vec<Entry>,
 }
 
-/// A label with all its values.
+/// A label's name and all of its possible values.
 type Label = (&'static str, Vec<String>);
 
 impl Catalogue {
@@ -51,7 +51,7 @@ impl Catalogue {
         self.add(Entry::new(name, "counter", help), IntCounter::new(name, help))
     }
 
-    /// Counters with a series at 0 for each combination of the labels' values.
+    /// Registers a counter, initialising a series for every combination of label values.
     pub(super) fn counters<const N: usize>(
         &mut self,
         name: &'static str,
@@ -70,7 +70,7 @@ impl Catalogue {
         self.add(Entry::new(name, "gauge", help), IntGauge::new(name, help))
     }
 
-    /// Gauges with a series at 0 for each value of the label.
+    /// Registers a gauge, initialising a series for every label value.
     pub(super) fn gauges(
         &mut self,
         name: &'static str,
@@ -88,7 +88,7 @@ impl Catalogue {
         self.add(Entry::new(name, "gauge", help), Gauge::new(name, help))
     }
 
-    /// Gauges without a series until one is set. `later` says why.
+    /// Registers a gauge whose series are only created when first set. `lazy_reason` documents why.
     pub(super) fn later_gauges(
         &mut self,
         name: &'static str,
@@ -111,7 +111,7 @@ impl Catalogue {
         self.add(Entry::new(name, "histogram", help), Histogram::with_opts(options))
     }
 
-    /// Histograms with a series for each value of the label.
+    /// Registers a histogram, initialising a series for every label value.
     pub(super) fn histograms(
         &mut self,
         name: &'static str,
@@ -132,7 +132,7 @@ fn names(labels: &[Label]) -> Vec<&'static str> {
     labels.iter().map(|(name, _)| *name).collect()
 }
 
-/// Calls `each` with every combination of the labels' values.
+/// Calls `visit` with every combination of the labels' values.
 fn combine(labels: &[Label], each: impl Fn(&[&str])) {
     let mut combinations: Vec<Vec<&str>> = vec![Vec::new()];
     for (_, words) in labels {

@@ -1,8 +1,8 @@
-//! The values of labels.
+//! The possible values of each metric label.
 //!
-//! A counter must show 0 before its first event, because `increase()` does not count the step from
-//! "no series" to 1. So the catalogue creates every series at the start, from the enums below and
-//! those of the code that counts. A new variant gets its series automatically.
+//! A counter must be exported as 0 before its first event, because `increase()` ignores the step
+//! from a missing series to 1. The catalogue therefore creates every series at startup, using the
+//! enums defined here and in the instrumented code. New variants get a series automatically.
 
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
@@ -15,16 +15,16 @@ use strum::{AsRefStr, IntoStaticStr, VariantArray};
 use hyperverge_control_store::agents::AgentState;
 use hyperverge_control_store::retention;
 
-/// The possible numbers of an enum on the wire.
+/// The range of discriminants searched when listing a Protobuf enum's variants.
 const WIRE_NUMBERS: std::ops::RangeInclusive<i32> = 1..=255;
 
-/// The statuses in `docs/openapi.json` and `api/src/problem.rs`.
+/// The HTTP status codes listed in `docs/openapi.json` and `api/src/problem.rs`.
 const HTTP_STATUSES: [&str; 21] = [
     "200", "201", "202", "204", "303", "304", "400", "401", "403", "404", "405", "408", "409",
     "410", "412", "413", "415", "422", "429", "500", "503",
 ];
 
-/// The limit that refused a request.
+/// The rate limit that rejected a request.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum RequestLimit {
@@ -33,21 +33,21 @@ pub enum RequestLimit {
     Memory,
 }
 
-/// How the connection of an agent began.
+/// The outcome of an agent's connection handshake.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Handshake {
     Ok,
     Failed,
-    /// It took too long.
+    /// The handshake timed out.
     Slow,
-    /// The client must first prove its address.
+    /// The client was asked to validate its address.
     Retry,
-    /// Too many handshakes are under way.
+    /// The connection was refused because too many handshakes were in progress.
     Full,
 }
 
-/// The result of a request to enrol.
+/// The outcome of an enrolment request.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Enrolment {
@@ -59,7 +59,7 @@ pub enum Enrolment {
     Throttled,
 }
 
-/// The result of a row, or of a batch that was not refused.
+/// The outcome of ingesting a row or an accepted batch.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Stored {
@@ -70,7 +70,7 @@ pub enum Stored {
 
 pub use hyperverge_control_core::paging::Settlement as Settled;
 
-/// How a delivery attempt ended.
+/// The outcome of a delivery attempt.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Delivery {
@@ -81,7 +81,7 @@ pub enum Delivery {
     Unknown,
 }
 
-/// The task that repeats a transaction.
+/// The component that retried a transaction.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Retrying {
@@ -89,7 +89,7 @@ pub enum Retrying {
     Correlator,
 }
 
-/// The label of a check's outcome.
+/// Returns the label value for a check's outcome.
 pub fn outcome(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Unspecified => "unspecified",
@@ -101,7 +101,7 @@ pub fn outcome(outcome: Outcome) -> &'static str {
     }
 }
 
-/// The label of the reason for a missed slot.
+/// Returns the label value for the reason a slot was missed.
 pub fn missed(reason: MissedReason) -> &'static str {
     match reason {
         MissedReason::Unspecified => "unspecified",
@@ -112,12 +112,12 @@ pub fn missed(reason: MissedReason) -> &'static str {
     }
 }
 
-/// The label of a refusal that an agent gets.
+/// Returns the label value for a rejection sent to an agent.
 pub fn refusal(code: RefusalCode) -> String {
     code.as_str_name().trim_start_matches("REFUSAL_CODE_").to_ascii_lowercase()
 }
 
-/// The states of agents, with `lost` for enrolled agents that are offline.
+/// Returns all agent states, plus `lost` for enrolled agents that are offline.
 pub fn agent_states() -> Vec<String> {
     of(AgentState::VARIANTS, AgentState::as_str).chain(["lost".to_owned()]).collect()
 }
@@ -142,7 +142,7 @@ pub(super) fn refusals() -> Vec<String> {
     wire(refusal)
 }
 
-/// A batch is stored, a duplicate, or refused with a code.
+/// Returns the possible outcomes for a batch: stored, duplicate or one of the rejection codes.
 pub(super) fn batches() -> Vec<String> {
     let taken = [Stored::Stored, Stored::Duplicate].map(|word| <&str>::from(word).to_owned());
     taken.into_iter().chain(wire(|code: RefusalCode| code.as_str_name())).collect()
@@ -160,7 +160,7 @@ pub(super) fn causes() -> Vec<String> {
     of(CauseKind::VARIANTS, CauseKind::as_str).collect()
 }
 
-/// Agents and regions. Monitors cannot be distrusted.
+/// Returns the kinds of subject that can be distrusted: agents and regions, but not monitors.
 pub(super) fn voters() -> Vec<String> {
     [SubjectKind::Agent, SubjectKind::Region].map(|kind| kind.as_str().to_owned()).into()
 }
@@ -174,7 +174,7 @@ pub(super) fn tables() -> Vec<String> {
     std::iter::once("results").chain(others).map(str::to_owned).collect()
 }
 
-/// Every value of an enum in this file.
+/// Returns the label value for each variant of `E`.
 pub(super) fn words<E: VariantArray + Copy + Into<&'static str>>() -> Vec<String> {
     of(E::VARIANTS, Into::into).collect()
 }
@@ -186,7 +186,7 @@ fn of<E: Copy>(
     variants.iter().map(move |variant| word(*variant).to_owned())
 }
 
-/// The values of an enum on the wire, without 0, which means unspecified.
+/// Returns the label value for each variant of a Protobuf enum, except for 0 (unspecified).
 fn wire<E: TryFrom<i32>, W: Into<String>>(word: impl Fn(E) -> W) -> Vec<String> {
     WIRE_NUMBERS.filter_map(|number| E::try_from(number).ok()).map(|one| word(one).into()).collect()
 }
@@ -204,13 +204,15 @@ mod tests {
         let documented =
             operations.flat_map(|one| one["responses"].as_object().expect("some").keys());
         let documented = documented.filter(|status| *status != "default").map(String::as_str);
-        // The table at the head of that file: `//! | 400 | …`.
+
+        // Parse the table in the module docs of `problem.rs`, whose rows look like `//! | 400 | …`.
         let problems = include_str!("../../../api/src/problem.rs").lines().filter_map(|line| {
             line.strip_prefix("//! | ")?
                 .split(' ')
                 .next()
                 .filter(|status| status.parse::<u16>().is_ok())
         });
+
         let all: Vec<&str> = documented.chain(problems).collect();
         assert!(all.contains(&"201") && all.contains(&"503"), "{all:?}");
         for status in all {

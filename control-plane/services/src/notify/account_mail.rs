@@ -1,5 +1,7 @@
-//! Sends mails about somebody's own account. They go out at once and skip the outbox, because the
-//! person waits for them and can ask again.
+//! Sends emails about a user's own account.
+//!
+//! These bypass the outbox and are sent immediately, because the user is waiting for them and can
+//! request them again.
 
 use super::attempt::one_line;
 use super::sender::{Progress, Senders};
@@ -13,18 +15,18 @@ use hyperverge_logging::warn;
 use hyperverge_trust::Roots;
 use std::sync::Arc;
 
-/// A mail about an account.
+/// An email about a user's account.
 #[derive(Debug)]
 pub struct AccountMail {
     pub to: String,
     pub subject: &'static str,
     pub lead: String,
-    /// The path of the page that the mail links to.
+    /// The path of the page that the email links to.
     pub path: String,
 }
 
 impl AccountMail {
-    /// Tells a person that the way to sign in to their account has changed.
+    /// Creates an email notifying a user that their sign-in methods have changed.
     pub fn about_change(user: &User, subject: &'static str, what: &str) -> Self {
         let lead =
             format!("{what} If you did not expect this, tell an admin of HyperVerge at once.");
@@ -37,7 +39,7 @@ impl AccountMail {
     }
 }
 
-/// Sends a mail in the background, and logs a failure.
+/// Sends an email in a background task, logging any error.
 pub fn send_account_mail_later(shared: &Arc<Shared>, mail: AccountMail) {
     let (shared, subject) = (shared.clone(), mail.subject);
     tokio::spawn(async move {
@@ -47,7 +49,7 @@ pub fn send_account_mail_later(shared: &Arc<Shared>, mail: AccountMail) {
     });
 }
 
-/// Sends a mail. `Err` explains why the server did not accept it.
+/// Sends an email, returning an error message if the server doesn't accept it.
 pub async fn send_account_mail(
     settings: &Settings,
     roots: Arc<Roots>,
@@ -74,6 +76,7 @@ pub async fn send_account_mail(
         reference: None,
         subscription: None,
     };
+
     let progress = Progress::default();
     let sending = senders.mail(&outgoing, &progress);
     let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {

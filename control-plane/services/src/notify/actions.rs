@@ -1,7 +1,8 @@
-//! Links in notifications, with which a reader acts without an account.
+//! Action links, which let a notification's recipient act on an incident without an account.
 //!
-//! A link names the incident and the channel, and works for [`ACTION_LINK`]. Its content is
-//! encrypted, so nobody can forge one. `pages/incident_link.rs` shows the page behind it.
+//! A link identifies the incident and the channel, and is valid for [`ACTION_LINK_LIFETIME`]. Its
+//! contents are encrypted so that it can't be forged. The linked page is served by
+//! `pages/incident_link.rs`.
 
 use crate::limits::ACTION_LINK;
 use base64::Engine;
@@ -12,22 +13,23 @@ use hyperverge_control_core::notification::{Link, Notice, NoticeKind};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use uuid::Uuid;
 
-/// The encryption binds a link to this purpose.
+/// Associated data that binds an encrypted token to its use as an action link.
 const PLACE: &[u8] = b"action-link";
-/// The actions, each with the path of its page.
+/// The label and URL path of each action.
 const ACTIONS: [(&str, &str); 2] = [("Acknowledge", "acknowledge"), ("Silence", "silence")];
 
-/// What a link allows its reader to act on.
+/// The contents of an action link, which authorise its holder to act on one incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ActionTicket {
     pub organisation: OrganisationId,
     pub incident: IncidentId,
     pub channel: ChannelId,
-    /// The link works before this time, ms.
+    /// When the link expires.
     pub until: Timestamp,
 }
 
-/// The links of a notification that was created at `now`. Each attempt sends the same ones.
+/// Returns the action links for a notification created at `now`. The links are deterministic, so
+/// retries send identical URLs.
 pub fn action_links(
     keys: &Keys,
     public_url: &str,
@@ -38,10 +40,13 @@ pub fn action_links(
     if notice.kind == NoticeKind::Resolved || notice.collected.is_some() {
         return Vec::new();
     }
+
     let until = now.saturating_add(TimeDelta::from_std(ACTION_LINK));
     let token = ActionTicket { organisation, incident: notice.incident_id, channel, until };
     let (token, base) = (token.seal(keys), public_url.trim_end_matches('/'));
-    // A silence names one monitor, but a group has several.
+
+    // Offer a silence link only for ungrouped monitor incidents, because the silence applies to a
+    // single monitor.
     let fits = |label: &str| {
         label != "Silence" || (notice.subject.kind == "monitor" && notice.group.is_none())
     };
@@ -57,7 +62,7 @@ impl ActionTicket {
         URL_SAFE_NO_PAD.encode(keys.seal_repeatably(PLACE, &plain))
     }
 
-    /// Opens the token of a link; `None` if this installation did not create it.
+    /// Decrypts a link's token. Returns `None` if it wasn't created by this installation.
     pub fn open(keys: &Keys, token: &str) -> Option<Self> {
         let plain = keys.open_sealed(PLACE, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
         let (ids, until) = plain.split_at_checked(48)?;

@@ -1,4 +1,5 @@
-//! One attempt to deliver a notification: prepare it, send it before a deadline, record the result.
+//! A single delivery attempt: composes the message, sends it with a timeout, and records the
+//! result.
 
 use super::actions::action_links;
 use super::config::OpenChannel;
@@ -33,28 +34,28 @@ use tokio_util::sync::CancellationToken;
 pub(super) struct Attempt {
     pub(super) claimed: Arc<Claimed>,
     pub(super) kind: ChannelKind,
-    /// The error if the channel's secrets cannot be decrypted.
+    /// The decrypted channel, or an error message if its secrets couldn't be decrypted.
     channel: Arc<Result<OpenChannel, String>>,
     outgoing: Outgoing,
     trace: Option<DeliveryTrace>,
 }
 
-/// What the dispatcher needs to know about a finished attempt.
+/// The result of an attempt, as reported to the dispatcher.
 #[derive(Debug)]
 pub(super) struct Ended {
     pub(super) channel: (OrganisationId, ChannelId),
-    /// The receiver asked for this pause.
+    /// How long the receiver asked the notifier to wait before sending again.
     pub(super) quiet: Option<Duration>,
 }
 
-/// How an attempt ended.
+/// The outcome of trying to send a message.
 enum Run {
     Ended(AttemptResult),
-    /// A shutdown stopped it before anything was sent.
+    /// Shutdown cancelled the attempt before anything was sent.
     NotSent,
 }
 
-/// What the database knows about a claimed delivery.
+/// A claimed delivery with the stored context needed to compose its message.
 pub(super) struct Known {
     claimed: Claimed,
     circumstances: Circumstances,
@@ -63,7 +64,7 @@ pub(super) struct Known {
     trace: Option<DeliveryTrace>,
 }
 
-/// Reads what an attempt needs, in the transaction that claims the delivery.
+/// Loads the input for an attempt. Call this in the transaction that claims the delivery.
 pub(super) async fn gather(
     tx: &mut Tx,
     exporter: Option<&Exporter>,
@@ -80,6 +81,7 @@ pub(super) async fn gather(
     if circumstances.late_by().is_some() {
         circumstances.standing = deliveries::standing(tx, delivery).await?;
     }
+
     let opening = match claimed.is_only {
         true => None,
         false => deliveries::opening_of(tx, delivery).await?,
@@ -93,7 +95,7 @@ pub(super) async fn gather(
 }
 
 impl Attempt {
-    /// Composes the message.
+    /// Prepares an attempt by composing its message.
     pub(super) fn new(
         shared: &Shared,
         channel: &Channel,
@@ -102,10 +104,11 @@ impl Attempt {
     ) -> Self {
         let Known { claimed, circumstances, opening, reference, trace } = known;
         let delivery = &claimed.delivery;
-        // A summary belongs to no single incident.
-        let opening = opening.filter(|_| delivery.notice.collected.is_none());
+        // A digest covers several incidents, so it has no opening notification to refer to.
+        let opening = if delivery.notice.collected.is_none() { opening } else { None };
         let is_old = opening.as_ref().map_or(delivery.is_old, |opening| opening.is_old);
         let (opening_id, opening) = opening.map(|opening| (opening.id, opening.notice)).unzip();
+
         let mut outgoing = Outgoing {
             id: delivery.id,
             channel_name: channel.name.clone(),
@@ -117,6 +120,7 @@ impl Attempt {
             reference,
             subscription: None,
         };
+
         let place = (delivery.organisation_id, delivery.channel_id);
         let public_url = &shared.settings().server.public_url;
         let made_at = delivery.replayed_at.unwrap_or(delivery.created_at);
@@ -126,11 +130,13 @@ impl Attempt {
         if let Some(zone) = &channel.time_zone {
             in_time_zone(&mut outgoing.message, zone);
         }
+
         Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: opened, outgoing, trace }
     }
 }
 
-/// Sends the message and records the result. `cut_off` ends the attempt early, for a shutdown.
+/// Sends the message and records the result. Cancelling `abort` ends the attempt early during
+/// shutdown.
 pub(super) async fn run(
     shared: &Shared,
     senders: &Senders,
@@ -151,12 +157,14 @@ pub(super) async fn run(
         },
         Err(why) => Run::Ended(AttemptResult::Failed { why: why.clone(), retry_after: None }),
     };
+
     let kind = attempt.kind.as_str();
     shared
         .metrics
         .notifier_attempt_duration_seconds
         .with_label_values(&[kind])
         .observe(began.elapsed().as_secs_f64());
+
     let delivery = &attempt.claimed.delivery;
     let channel = (delivery.organisation_id, delivery.channel_id);
     let quiet = match run {
@@ -169,10 +177,11 @@ pub(super) async fn run(
                 let error = (result != AttemptResult::Accepted).then(|| label(&result).into());
                 trace.end(exporter, delivery, attempt.kind, error, began.elapsed());
             }
+
             let finish = async {
                 if let (AttemptResult::Accepted, Ok(channel)) = (&result, &*attempt.channel) {
-                    // The next message about the incident also changes the first one, so finish
-                    // this before it can go out.
+                    // Update the original message before recording the result. Recording releases
+                    // the incident's next delivery, which edits the same message.
                     let following = senders.follow_up(channel, &attempt.outgoing);
                     cut_off.run_until_cancelled(following).await;
                 }
@@ -188,8 +197,8 @@ pub(super) async fn run(
     Ended { channel, quiet }
 }
 
-/// Runs a sender until it ends, the deadline passes or the process stops. If the sender panics, the
-/// result is unknown, as if it had no answer.
+/// Sends the message, giving up on timeout or shutdown. A panic in the sender is treated like a
+/// missing response.
 async fn send(
     senders: &Senders,
     channel: &OpenChannel,
@@ -198,7 +207,7 @@ async fn send(
     progress: &Progress,
     cut_off: &CancellationToken,
 ) -> Run {
-    // The receiver of a webhook may be the user's own service, which can join the trace.
+    // Propagate the trace context only to webhooks, whose receiver may be the user's own service.
     let trace = attempt.trace.filter(|_| attempt.kind == ChannelKind::Webhook).map(|it| it.context);
     let sending = AssertUnwindSafe(senders.send(channel, &attempt.outgoing, trace, progress));
     let why = tokio::select! {
@@ -214,6 +223,7 @@ async fn send(
             "cut off by a shutdown before the answer came".to_owned()
         }
     };
+
     Run::Ended(if progress.may_have_arrived() {
         AttemptResult::Unknown { why }
     } else {
@@ -232,6 +242,7 @@ async fn record(
     let label: &str = label(&result).into();
     let counted = &shared.metrics.notifier_notifications_sent_total;
     counted.with_label_values(&[attempt.kind.as_str(), label]).inc();
+
     let outcome = Outcome { claimed: attempt.claimed.clone(), result, reference };
     let recording = outcomes.record(shared, &outcome);
     match tokio::time::timeout(DELIVERY_RECORD, recording).await {
@@ -255,6 +266,7 @@ fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &AfterAttempt, n
     let error = after.error.as_deref().unwrap_or_default();
     let kind = attempt.kind.as_str();
     let trace_id = attempt.trace.map(|it| it.context.trace_id_hex());
+
     match after.next {
         Next::Delivered => {
             let delay = now.saturating_since(delivery.replayed_at.unwrap_or(delivery.created_at));
@@ -283,7 +295,7 @@ async fn give_back(shared: &Shared, claimed: &Claimed) {
     }
 }
 
-/// The metric's label for a result.
+/// Returns the metric label for an attempt's result.
 fn label(result: &AttemptResult) -> labels::Delivery {
     match result {
         AttemptResult::Accepted => labels::Delivery::Accepted,
@@ -296,7 +308,7 @@ fn label(result: &AttemptResult) -> labels::Delivery {
     }
 }
 
-/// An error with its causes, for a log line.
+/// Formats an error and its sources for logging.
 pub(super) fn error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
@@ -308,7 +320,8 @@ pub(super) fn error_chain(error: &dyn std::error::Error) -> String {
     text
 }
 
-/// A receiver's text as one line of at most `limit` characters, without control characters.
+/// Sanitises text from a receiver into a single line of at most `limit` characters, with no control
+/// characters.
 pub(super) fn one_line(text: &str, limit: usize) -> String {
     let blank = |c: char| if c.is_control() || c == '\u{fffd}' { ' ' } else { c };
     let flat: String = text.chars().take(limit * 8).map(blank).collect();

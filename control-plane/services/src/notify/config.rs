@@ -7,16 +7,16 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channel_secrets::sent_config;
 use hyperverge_control_store::channels::Channel;
 
-/// A channel with its secrets. It exists only during an attempt.
+/// A channel with its secrets decrypted. Only kept in memory for the duration of an attempt.
 #[derive(Debug)]
 pub(super) struct OpenChannel {
     pub(super) config: ChannelConfig,
-    /// The keys that sign its requests, if this kind of channel signs.
+    /// The keys used to sign requests, if this channel type supports signing.
     pub(super) signing: Option<SigningKeys>,
 }
 
 impl OpenChannel {
-    /// Decrypts the secrets, or explains why that fails. `now` is in ms.
+    /// Decrypts the channel's secrets, returning an error message on failure.
     pub(super) fn open(keys: &Keys, channel: &Channel, now: Timestamp) -> Result<Self, String> {
         let config = sent_config(keys, channel).map_err(|error| error.to_string())?;
         let is_signed = channel.kind().info().is_signed;

@@ -1,8 +1,8 @@
-//! Connects to receivers, and only to allowed addresses.
+//! Connects to notification receivers while enforcing the egress policy.
 //!
-//! The name is resolved once, every address is checked, and the connection goes to one of them.
-//! Nothing resolves the name again, so a changed DNS answer cannot lead to another address. That does
-//! not hold behind `[egress] proxy` (`proxy.rs`). Proxy settings of the environment are ignored.
+//! The host name is resolved once, every address is checked, and the connection is made to one of
+//! those addresses, which prevents DNS rebinding. This guarantee doesn't apply when
+//! `[egress] proxy` is set (see `proxy.rs`). Proxy environment variables are ignored.
 
 mod proxy;
 
@@ -30,7 +30,7 @@ pub(super) trait Stream:
 }
 impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin + std::fmt::Debug> Stream for T {}
 
-/// Why there is no connection. Nothing was sent.
+/// An error from connecting to a receiver. No part of the message has been sent.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     #[error("{0}")]
@@ -61,14 +61,15 @@ pub enum ConnectError {
 /// An open connection for HTTP requests.
 pub(super) struct Connection {
     pub(super) stream: Box<dyn Stream>,
-    /// Whether its answers may be shown to the person who configured the URL. An answer from a
-    /// private network may not, even if `[egress] allow` lists it.
+    /// Whether responses may be shown to the user who configured the URL. This is `false` for
+    /// private networks, even if they are listed in `[egress] allow`.
     pub(super) may_quote: bool,
-    /// Set if a proxy reads the requests: the value of `Proxy-Authorization`, or an empty text.
+    /// Set if requests are forwarded by a proxy rather than tunnelled. Holds the
+    /// `Proxy-Authorization` value, which is empty if there are no credentials.
     pub(super) proxy_login: Option<String>,
 }
 
-/// Connects to allowed addresses.
+/// Opens connections to addresses allowed by the egress policy.
 #[derive(Clone)]
 pub struct Connector {
     policy: EgressPolicy,
@@ -76,11 +77,11 @@ pub struct Connector {
     roots: Arc<Roots>,
     idle: Idle,
     egress: Arc<EgressSettings>,
-    /// Whose URLs it connects to.
+    /// Who supplied the URLs, which determines how far they are trusted.
     owner: Owner,
 }
 
-/// Who chose a URL.
+/// The kind of user who supplied a URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Owner {
     Operator,
@@ -95,8 +96,8 @@ impl std::fmt::Debug for Connector {
 }
 
 impl Connector {
-    /// `allow` lists private networks that are allowed too. `roots` verify the receivers'
-    /// certificates.
+    /// Creates a connector that can reach public addresses and the private networks in `allow`.
+    /// Server certificates are verified against `roots`.
     pub fn new(
         allow: Vec<Cidr>,
         egress: &EgressSettings,
@@ -117,29 +118,31 @@ impl Connector {
         })
     }
 
-    /// Open connections to recent receivers.
+    /// Returns the pool of idle connections.
     pub(super) fn idle(&self) -> &Idle {
         &self.idle
     }
 
-    /// A connector for a server that the operator configured. It may go to every address except
-    /// those of metadata services, because the operator chose the server.
+    /// Returns a connector for servers configured by the operator. These are trusted, so any
+    /// address is allowed except cloud metadata services.
     pub(crate) fn for_operators_server(&self) -> Self {
         Self { policy: EgressPolicy::everywhere(), owner: Owner::Operator, ..self.clone() }
     }
 
-    /// A connector for URLs that anybody can enter. A proxy gets only names that resolve here.
+    /// Returns a connector for URLs supplied by anonymous visitors. Host names must resolve locally
+    /// before they are passed to a proxy.
     pub(super) fn for_visitors(self) -> Self {
         Self { owner: Owner::Visitor, ..self }
     }
 
-    /// Connects to the host of an http or https URL.
+    /// Connects to the host of an HTTP or HTTPS URL.
     pub(super) async fn to_url(&self, url: &Url) -> Result<Connection, ConnectError> {
         let (host, is_tls) = (url.host_str().unwrap_or_default(), url.scheme() == "https");
         let proxy =
             self.egress.parsed_proxy().map_err(|rule| ConnectError::Proxy(rule.to_string()))?;
         let addresses = match self.judged(url, url.port_or_known_default().unwrap_or(443)).await {
-            // Behind a proxy, names of the internet often do not resolve.
+            // Let the proxy resolve the name, because public names often don't resolve on hosts
+            // behind a proxy.
             Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
                 if proxy.is_some()
                     && !self.egress.is_direct(host, &[])
@@ -153,11 +156,14 @@ impl Connector {
         if !is_tls {
             self.require_listed(&addresses)?;
         }
+
         let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
         let may_quote = !ips.is_empty() && EgressPolicy::default().judge_all(&ips).is_ok();
-        // The operator means a server on this host, such as Vault Agent. The proxy must not get its token.
+        // Bypass the proxy for an operator's loopback server, such as Vault Agent, so that the
+        // proxy never sees its token.
         let is_local =
             self.owner == Owner::Operator && ips.iter().any(|ip| ip.to_canonical().is_loopback());
+
         let (stream, proxy_login): (Box<dyn Stream>, _) =
             match proxy.filter(|_| !is_local && !self.egress.is_direct(host, &ips)) {
                 None => (Box::new(first_that_takes(&addresses).await?), None),
@@ -166,16 +172,18 @@ impl Connector {
                     (self.to_proxy(&proxy).await?, Some(authorization(&proxy).unwrap_or_default()))
                 }
             };
+
         let stream = if is_tls { Box::new(self.encrypt(host, stream).await?) } else { stream };
         Ok(Connection { stream, may_quote, proxy_login })
     }
 
-    /// Connects without TLS to the host of any URL. The caller may start TLS later.
+    /// Opens a plain TCP connection to the URL's host, regardless of its scheme. The caller may
+    /// upgrade it to TLS later.
     pub(super) async fn plainly(&self, url: &Url, port: u16) -> Result<TcpStream, ConnectError> {
         first_that_takes(&self.judged(url, port).await?).await
     }
 
-    /// Starts TLS and verifies the server as `host`.
+    /// Performs a TLS handshake, verifying the server's certificate for `host`.
     pub(super) async fn encrypt<S: Stream>(
         &self,
         host: &str,
@@ -190,7 +198,7 @@ impl Connector {
         })
     }
 
-    /// The trusted authorities, for a library that starts TLS itself.
+    /// Returns the trusted CAs, for libraries that perform their own TLS handshake.
     pub(super) fn roots(&self) -> &Roots {
         &self.roots
     }
@@ -216,11 +224,11 @@ impl Connector {
     }
 }
 
-/// Whether a handshake failed because no trusted authority signed the certificate.
+/// Returns `true` if a handshake failed because the certificate isn't signed by a trusted CA.
 pub(super) fn is_untrusted(error: &(dyn Error + 'static)) -> bool {
     let tls = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
     match tls.and_then(|tls| tls.downcast_ref()) {
-        // `BadSignature`: the authority was created again under its old name.
+        // `BadSignature` occurs when a CA has been recreated with the same name.
         Some(rustls::Error::InvalidCertificate(why)) => {
             matches!(why, CertificateError::UnknownIssuer | CertificateError::BadSignature)
         }
@@ -240,10 +248,11 @@ async fn resolve(name: String) -> Result<Vec<IpAddr>, ConnectError> {
     if addresses.is_empty() { Err(ConnectError::NoAddress(name)) } else { Ok(addresses) }
 }
 
-/// Tries a few addresses in the resolver's order, and gives each an equal part of the time.
+/// Tries the first few addresses in order, dividing the connect timeout equally among them.
 async fn first_that_takes(addresses: &[SocketAddr]) -> Result<TcpStream, ConnectError> {
     let tried = &addresses[..addresses.len().min(DELIVERY_ADDRESSES)];
     let share = DELIVERY_CONNECT / u32::try_from(tried.len().max(1)).unwrap_or(1);
+
     let mut last = ConnectError::NoAddress(String::new());
     for address in tried {
         match tokio::time::timeout(share, TcpStream::connect(address)).await {

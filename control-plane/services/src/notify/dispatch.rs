@@ -1,8 +1,8 @@
-//! Reads the outbox and starts attempts.
+//! Polls the outbox and starts delivery attempts.
 //!
-//! All state that matters is in the database, so a restart or a second replica needs no extra code.
-//! Each channel gets a few attempts at a time, and a failing channel only one, so that dead
-//! receivers cannot use up all places.
+//! All essential state is in the database, so restarts and multiple replicas need no special
+//! handling. Each channel is limited to a few concurrent attempts, or one while it is failing, so
+//! that unresponsive receivers can't use up all the capacity.
 
 use super::attempt::{self, Attempt, Ended, error_chain};
 use super::config::OpenChannel;
@@ -29,18 +29,18 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-/// The time limits of deliveries. Tests use shorter ones than the defaults.
+/// Timeouts and intervals for deliveries. Tests override the defaults with shorter values.
 #[derive(Debug, Clone, Copy)]
 pub struct Pace {
-    /// How long an attempt holds a delivery before another process may take it.
+    /// How long a claim on a delivery lasts before another process may take it over.
     pub lease: Duration,
-    /// The deadline of an attempt over HTTP.
+    /// Timeout for an HTTP delivery attempt.
     pub attempt: Duration,
-    /// The deadline of an attempt by mail, whose servers may be slow.
+    /// Timeout for an email delivery attempt. This is separate because mail servers can be slow.
     pub mail: Duration,
-    /// How often the outbox is read without a signal.
+    /// How often the outbox is polled when the notifier isn't signalled.
     pub poll: Duration,
-    /// How long a shutdown lets attempts finish.
+    /// How long attempts in progress may continue after shutdown starts.
     pub grace: Duration,
 }
 
@@ -56,10 +56,10 @@ impl Default for Pace {
     }
 }
 
-/// A channel by organisation and id.
+/// An organisation ID and a channel ID.
 type ChannelKey = (OrganisationId, ChannelId);
 
-/// The delivery task of one process.
+/// The task that delivers notifications from the outbox.
 #[derive(Debug)]
 pub struct Notifier {
     shared: Arc<Shared>,
@@ -71,16 +71,17 @@ pub struct Notifier {
     pauses: DatabasePauses,
     running: JoinSet<Ended>,
     busy: BTreeMap<ChannelKey, usize>,
-    /// Receivers that asked for a pause, and when it ends.
+    /// When sending may resume, for each channel whose receiver asked the notifier to back off.
     quiet: BTreeMap<ChannelKey, Instant>,
     counted_at: Option<Instant>,
-    /// Something was due at the last reading, and may wait for an attempt to end.
+    /// Whether the last poll found due deliveries, which may be waiting for a running attempt to
+    /// finish.
     is_waited_for: bool,
     cut_off: CancellationToken,
 }
 
 impl Notifier {
-    /// Creates a notifier. It starts with [`Self::run`].
+    /// Creates a notifier. Call [`Self::run`] to start it.
     pub fn new(shared: Arc<Shared>, senders: Senders, pace: Pace) -> Self {
         Self {
             shared,
@@ -99,14 +100,16 @@ impl Notifier {
         }
     }
 
-    /// Rebuilds the senders when the settings or the trusted authorities change.
+    /// Makes the notifier rebuild its senders whenever the settings or the trusted CAs change.
     pub fn following(mut self, settings: watch::Receiver<Arc<Settings>>) -> Self {
         self.settings = Some(settings);
         self
     }
 
-    /// Delivers until `cancel`. Then gives attempts some time to finish, and releases or marks the
-    /// rest.
+    /// Delivers notifications until `cancel` is triggered.
+    ///
+    /// Attempts in progress then get a grace period, after which their deliveries are released or
+    /// marked as having an unknown outcome.
     pub async fn run(mut self, cancel: CancellationToken) {
         while !cancel.is_cancelled() {
             if let Err(error) = self.look().await {
@@ -117,7 +120,7 @@ impl Notifier {
         self.finish().await;
     }
 
-    /// Waits until there may be something to start.
+    /// Waits until a delivery may be ready to start.
     async fn wait(&mut self, cancel: &CancellationToken) {
         let poll = tokio::time::sleep(self.pace.poll);
         tokio::pin!(poll);
@@ -160,12 +163,13 @@ impl Notifier {
         }
     }
 
-    /// Starts deliveries that are due, as far as there are free places.
+    /// Starts as many due deliveries as the concurrency limits allow.
     async fn look(&mut self) -> Result<(), StoreError> {
         self.follow_settings();
         while let Some(ended) = self.running.try_join_next() {
             self.note(ended);
         }
+
         let mut tx = self.shared.store.read().await?;
         let now = tx.now().await?;
         self.pauses.handle_answer(now, self.pace.lease);
@@ -179,6 +183,7 @@ impl Notifier {
             due.extend(deliveries::deleted_channels(&mut tx, limits::DUE_CHANNELS).await?);
         }
         drop(tx);
+
         self.is_waited_for = !due.is_empty();
         self.quiet.retain(|_, until| *until > monotonic);
         let mut is_stalled = false;
@@ -189,14 +194,16 @@ impl Notifier {
             if self.quiet.contains_key(&channel) {
                 continue;
             }
-            // A row that cannot be read must not delay the other channels.
+            // Continue after an error, so that an unreadable row doesn't delay the other channels.
             if let Err(error) = self.start(channel).await {
                 let error = error_chain(&error);
                 warn!(channel = %channel.1, error, "deliveries of a channel cannot be claimed");
                 is_stalled = true;
             }
         }
-        // The watchdog reads the time below.
+
+        // Only update the last-success timestamp if all claims worked, because the watchdog relies
+        // on it.
         if is_stalled {
             return Ok(());
         }
@@ -212,6 +219,7 @@ impl Notifier {
         if busy >= limits::CHANNEL_DELIVERIES {
             return Ok(());
         }
+
         let mut tx = self.shared.store.begin().await?;
         let now = tx.now().await?;
         self.pauses.handle_answer(now, self.pace.lease);
@@ -219,12 +227,14 @@ impl Notifier {
         let Some(channel) = self.usable(&mut tx, key, now).await? else {
             return tx.commit().await;
         };
+
         let places = if channel.failing_since.is_some() { 1 } else { limits::CHANNEL_DELIVERIES };
         let places = places.min(channel.kind().info().connections);
         let free = places.min(limits::DELIVERIES - self.running.len() + busy).saturating_sub(busy);
         if free == 0 {
             return Ok(());
         }
+
         let claim = Claim {
             organisation_id: key.0,
             channel_id: key.1,
@@ -244,6 +254,7 @@ impl Notifier {
             gathered.push(attempt::gather(&mut tx, self.shared.spans.get(), claimed, now).await?);
         }
         tx.commit().await?;
+
         if gathered.is_empty() {
             return Ok(());
         }
@@ -256,7 +267,8 @@ impl Notifier {
         Ok(())
     }
 
-    /// The channel. If it is deleted or disabled, its deliveries become dead letters.
+    /// Loads a channel. If it has been deleted or disabled, dead-letters its deliveries and returns
+    /// `None`.
     async fn usable(
         &self,
         tx: &mut Tx,
@@ -264,17 +276,21 @@ impl Notifier {
         now: Timestamp,
     ) -> Result<Option<Channel>, StoreError> {
         let channel = channels::get(tx, key.0, key.1).await?;
-        let why = match &channel {
+        let reason = match &channel {
             None => "the channel was deleted".to_owned(),
-            Some(Channel { disabled: Some(why), .. }) => format!("the channel is disabled: {why}"),
+            Some(Channel { disabled: Some(cause), .. }) => {
+                format!("the channel is disabled: {cause}")
+            }
             Some(_) => return Ok(channel),
         };
-        let buried = deliveries::bury_channel(tx, key.0, key.1, &why, now).await?;
-        warn!(channel = %key.1, buried, why, "deliveries of a channel became dead letters");
+
+        let count = deliveries::bury_channel(tx, key.0, key.1, &reason, now).await?;
+        warn!(channel = %key.1, buried = count, why = reason, "deliveries of a channel became dead letters");
         Ok(None)
     }
 
-    /// Starts an attempt. Its own task composes the message, so that no other message waits for that.
+    /// Spawns an attempt. The message is composed in the new task, so that it doesn't delay other
+    /// deliveries.
     fn spawn(
         &mut self,
         key: ChannelKey,
@@ -288,7 +304,7 @@ impl Notifier {
             let run = async {
                 attempt::run(&shared, &senders, &outcomes, compose(&shared), pace, &cut_off).await
             };
-            // Release the channel's place even if the attempt panics.
+            // Catch panics, so that the channel's in-flight count is always decremented.
             AssertUnwindSafe(run).catch_unwind().await.unwrap_or_else(|_| {
                 error!(channel = %key.1, "an attempt had an internal error; it is repeated when its lease ends");
                 Ended { channel: key, quiet: None }
@@ -314,7 +330,7 @@ impl Notifier {
     }
 }
 
-/// The recipient was removed from the channel, so the delivery becomes a dead letter.
+/// Returns the outcome that dead-letters a delivery whose recipient was removed from the channel.
 fn no_longer_notified(claimed: &Claimed) -> AfterAttempt {
     AfterAttempt {
         next: Next::Dead,

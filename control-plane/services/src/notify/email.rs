@@ -1,8 +1,8 @@
-//! The `email` channel: sends one message to each recipient, through the operator's SMTP server.
+//! The `email` channel, which sends one message per recipient through the operator's SMTP server.
 //!
-//! Each message has a plain text and the same as simple HTML. The `Message-ID` is the id of the
-//! delivery. Later messages about an incident answer the first one, so mail programs show them as a
-//! thread.
+//! Each message has a plain text part and an equivalent HTML part, and uses the delivery ID as its
+//! `Message-ID`. Later messages about an incident reply to the first, so that email clients thread
+//! them.
 
 mod html;
 mod letter;
@@ -22,13 +22,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
 
-/// The places for connections, by server and limit. All senders of the process share them.
+/// SMTP connection permits shared by all senders in the process, keyed by server address and
+/// connection limit.
 static PLACES: Mutex<BTreeMap<(String, u32), Arc<Places>>> = Mutex::new(BTreeMap::new());
 
 #[derive(Debug)]
 struct Places {
     all: Semaphore,
-    /// Reports and the subscribers of status pages leave one place for alerts.
+    /// Permits for reports and status page updates, sized to leave one connection free for alerts.
     for_subscribers: Semaphore,
 }
 
@@ -39,7 +40,7 @@ impl Places {
     }
 }
 
-/// Sends mail.
+/// Sends email through the configured SMTP server.
 #[derive(Debug)]
 pub(super) struct EmailSender {
     connector: Connector,
@@ -57,6 +58,7 @@ impl EmailSender {
         let mut places = PLACES.lock().unwrap_or_else(PoisonError::into_inner);
         let places =
             places.entry(key).or_insert_with(|| Arc::new(Places::new(mail.connections as usize)));
+
         Ok(Self {
             connector: connector.for_operators_server(),
             server,
@@ -71,7 +73,7 @@ impl EmailSender {
         self.deliver(message, outgoing.subscription.is_none(), progress).await
     }
 
-    /// Sends a mail that is no alert. `head` is its id, its recipient and its subject.
+    /// Sends a non-urgent multipart email. `headers` holds its ID, recipient and subject.
     pub(super) async fn send_parts(
         &self,
         head: (DeliveryId, &str, &str),
@@ -92,19 +94,24 @@ impl EmailSender {
             Ok(message) => message,
             Err(error) => return failed(format!("no message: {error}")),
         };
+
         let _turn = match is_urgent {
             false => Some(self.places.for_subscribers.acquire().await),
             true => None,
         };
         let _place = self.places.all.acquire().await;
+
         let login = match self.login().await {
             Ok(login) => login,
             Err(why) => return failed(format!("no access token for the mail server: {why}")),
         };
         let result =
             session::send(&self.connector, (&self.server, login), &message, progress).await;
-        // The token may have been revoked.
-        if let Some(tokens) = self.tokens.as_ref().filter(|_| result != AttemptResult::Accepted) {
+
+        // Discard the cached OAuth token after a failure, in case it was revoked.
+        if result != AttemptResult::Accepted
+            && let Some(tokens) = &self.tokens
+        {
             tokens.forget().await;
         }
         result

@@ -1,8 +1,8 @@
-//! Sends messages over HTTP, signed if the channel has a signing secret.
+//! Sends messages over HTTP, signing them if the channel has a signing secret.
 //!
-//! A redirect is a failure, because nobody configured its target. The answer is read up to a limit,
-//! and errors quote it only if it came from a public address. Otherwise a channel could be used to
-//! read servers in the operator's network.
+//! Redirects are treated as failures, because the user didn't configure their target. Response
+//! bodies are size-limited, and are only included in errors if they came from a public address, so
+//! that a channel can't be used to read from the operator's internal network.
 
 use super::config::OpenChannel;
 use super::connect::{Connection, Connector};
@@ -30,16 +30,16 @@ use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;
 use url::Url;
 
-/// How long to wait for the text of an error.
+/// Timeout for reading a response body.
 const ANSWER_WAIT: Duration = Duration::from_secs(2);
-/// How long to wait for the receipt of a message that a provider has queued, and how often to ask. Without
-/// one, the message counts as accepted.
+/// How long to poll for a delivery receipt after a provider has queued a message. If no receipt
+/// arrives, the message is considered accepted.
 const RECEIPT: Duration = Duration::from_secs(10);
 const RECEIPT_POLL: Duration = Duration::from_secs(1);
 const AGENT: &str = concat!("hyperverge/", env!("CARGO_PKG_VERSION"));
 
-/// Sends the request of the delivery `id`. Stores in `progress` what later requests to the provider
-/// must refer to.
+/// Sends a delivery's request, and stores the provider's message reference in `progress` for use in
+/// later requests.
 pub(super) async fn post(
     connector: &Connector,
     channel: &OpenChannel,
@@ -56,13 +56,14 @@ pub(super) async fn post(
     if result != AttemptResult::Accepted {
         return result;
     }
+
     progress.keep(channel.config.reference(outgoing, &said));
     let Some(request) = channel.config.receipt(&said) else { return result };
     let receipt = Box::pin(receipt(connector, channel, outgoing.id, request));
     tokio::time::timeout(RECEIPT, receipt).await.unwrap_or(result)
 }
 
-/// Asks the provider until it knows what became of a message.
+/// Polls the provider until it reports the message's final delivery status.
 async fn receipt(
     connector: &Connector,
     channel: &OpenChannel,
@@ -78,7 +79,7 @@ async fn receipt(
     }
 }
 
-/// Sends a request that is not a delivery.
+/// Sends a request that isn't an outbox delivery, so it needs no receipt or message reference.
 pub(super) async fn send(
     connector: &Connector,
     channel: &OpenChannel,
@@ -103,17 +104,19 @@ async fn exchange(
         parse_url(&request.url).map_err(|rule| failed(format!("the channel's url {rule}")))?;
     let request = build(&url, channel, id, request)
         .map_err(|error| failed(format!("no request: {error}")))?;
+
     let (origin, idle) = (url.origin().ascii_serialization(), connector.idle());
     let mut may_have_arrived = false;
     if let Some(mut link) = idle.take(&origin) {
         progress.sent();
         match link.send(&url, request.clone()).await {
             Ok(response) => return Ok(finish(response, channel, link, (idle, origin)).await),
-            // The receiver may close the connection at this moment. Then the message is sent again,
-            // with the same id.
+            // The receiver may have just closed the pooled connection, so resend the message with
+            // the same ID on a new connection.
             Err(error) => may_have_arrived = !error.is_canceled(),
         }
     }
+
     let mut link =
         connect(connector, &url, Some(progress)).await.map_err(|why| match may_have_arrived {
             true => AttemptResult::Unknown { why },
@@ -126,7 +129,7 @@ async fn exchange(
     Ok(finish(response, channel, link, (idle, origin)).await)
 }
 
-/// Reads the answer. Keeps the connection for the next message if the answer is complete.
+/// Reads the response, and returns the connection to the pool if the body was fully read.
 async fn finish(
     response: http::Response<Incoming>,
     channel: &OpenChannel,
@@ -140,7 +143,7 @@ async fn finish(
     answer
 }
 
-/// Requests `url` and returns the status.
+/// Sends a `GET` request to `url` and returns the response status.
 pub(super) async fn get(connector: &Connector, url: &str) -> Result<StatusCode, String> {
     let url = parse_url(url).map_err(|rule| format!("the URL {rule}"))?;
     let request = http::Request::get(path(&url))
@@ -153,12 +156,12 @@ pub(super) async fn get(connector: &Connector, url: &str) -> Result<StatusCode, 
     response.map(|response| response.status()).map_err(|error| format!("no answer: {error}"))
 }
 
-/// Why a request to a server that the operator configured failed.
+/// An error from a request to an operator-configured server.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct FetchError(String);
 
-/// Sends any request to a server that the operator configured.
+/// Sends an arbitrary request to an operator-configured server.
 pub async fn fetch(
     shared: &Shared,
     request: http::Request<Vec<u8>>,
@@ -168,7 +171,7 @@ pub async fn fetch(
     fetch_with(&connector.for_operators_server(), request).await
 }
 
-/// Like [`fetch`], with a connector.
+/// Like [`fetch`], but uses the given connector.
 pub async fn fetch_with(
     connector: &Connector,
     request: http::Request<Vec<u8>>,
@@ -179,8 +182,9 @@ pub async fn fetch_with(
     parts.uri = path(&url).parse().map_err(|_| FetchError("its URL has no path".to_owned()))?;
     let host = host(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
     parts.headers.insert(http::header::HOST, host);
-    // Firewalls refuse requests without it.
+    // Firewalls reject requests that have no `User-Agent`.
     parts.headers.entry(http::header::USER_AGENT).or_insert(http::HeaderValue::from_static(AGENT));
+
     let asking = async {
         let mut link = connect(connector, &url, None).await.map_err(FetchError)?;
         let request = http::Request::from_parts(parts, Full::new(Bytes::from(body)));
@@ -199,7 +203,8 @@ async fn connect(
     url: &Url,
     progress: Option<&Progress>,
 ) -> Result<Link, String> {
-    // Boxed: the state of a TLS handshake is large, and most messages reuse a connection.
+    // Box the future, because the TLS handshake state is large and most messages reuse a
+    // connection.
     let Connection { stream, may_quote, proxy_login } =
         Box::pin(connector.to_url(url)).await.map_err(|error| {
             if let Some(progress) = progress {
@@ -212,6 +217,7 @@ async fn connect(
         .handshake(TokioIo::new(stream))
         .await;
     let (sender, connection) = handshake.map_err(|error| format!("no HTTP: {error}"))?;
+
     let driver = AbortOnDropHandle::new(tokio::spawn(async move {
         if let Err(error) = connection.await {
             debug!(%error, "a receiver's connection ended with an error");
@@ -239,6 +245,7 @@ fn build(
     for (name, value) in headers {
         request = request.header(name, value);
     }
+
     if let Some(keys) = &channel.signing {
         let (id, timestamp) =
             (id.to_string(), clock::wall_ms().div_euclid(TimeDelta::from_secs(1)));
@@ -255,12 +262,12 @@ fn path(url: &Url) -> &str {
     &url[url::Position::BeforePath..url::Position::AfterQuery]
 }
 
-/// The host, with the port if it is not the default one.
+/// Returns the `Host` header value, which includes the port unless it is the default.
 fn host(url: &Url) -> &str {
     &url[url::Position::BeforeHost..url::Position::AfterPort]
 }
 
-/// The answer, and whether it was read completely.
+/// Reads a response. Also returns whether its body was read to the end.
 async fn read(
     response: http::Response<Incoming>,
     config: &ChannelConfig,
@@ -272,13 +279,15 @@ async fn read(
     if status.is_redirection() {
         why.push_str("; redirects are not followed");
     }
+
     let (body, is_over) = match status.is_success() && !config.reads_answers() {
-        // Read only what arrived together with the headers.
+        // The body isn't needed, so only read what arrived with the headers.
         true => {
             (String::new(), text(response.into_body()).now_or_never().is_some_and(|read| read.1))
         }
         false => text(response.into_body()).await,
     };
+
     let excerpt = super::attempt::one_line(&redact_answer(config, &body), DELIVERY_ERROR_CHARS);
     if may_quote && !excerpt.is_empty() {
         why = format!("{why}: {excerpt}");
@@ -286,7 +295,7 @@ async fn read(
     (HttpAnswer { status: status.as_u16(), retry_after, body, why }, is_over)
 }
 
-/// `Retry-After` as seconds or as an HTTP date.
+/// Parses the `Retry-After` header, which is either a number of seconds or an HTTP date.
 fn retry_after(headers: &http::HeaderMap, wall_ms: Timestamp) -> Option<Duration> {
     let text = headers.get(http::header::RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = text.parse::<u64>() {
@@ -296,7 +305,8 @@ fn retry_after(headers: &http::HeaderMap, wall_ms: Timestamp) -> Option<Duration
     Some(Timestamp::from_millis(at).saturating_since(wall_ms).to_std())
 }
 
-/// A receiver's answer and true, or empty and false if it is too long or too slow.
+/// Returns the body as text and `true`, or an empty string and `false` if the body is too large or
+/// too slow.
 async fn text(body: Incoming) -> (String, bool) {
     let read = Limited::new(body, RECEIVER_ANSWER_BYTES).collect();
     match tokio::time::timeout(ANSWER_WAIT, read).await {

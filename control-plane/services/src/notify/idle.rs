@@ -1,4 +1,4 @@
-//! Keeps recent connections open, so that many messages to one receiver need only one handshake.
+//! A connection pool, so that a burst of messages to one receiver needs only one handshake.
 
 use crate::limits::{IDLE_RECEIVER_KEPT, IDLE_RECEIVERS};
 use bytes::Bytes;
@@ -21,12 +21,13 @@ pub(super) struct Link {
     /// Dropping this closes the connection.
     pub(super) _driver: AbortOnDropHandle<()>,
     pub(super) may_quote: bool,
-    /// Set if a proxy reads the requests: the value of `Proxy-Authorization`, or an empty text.
+    /// Set if requests are forwarded by a proxy rather than tunnelled. Holds the
+    /// `Proxy-Authorization` value, which is empty if there are no credentials.
     pub(super) proxy_login: Option<Secret>,
 }
 
 impl Link {
-    /// Sends a request for `url`. A proxy needs the whole URL in it.
+    /// Sends a request for `url`, using the absolute URI form if it goes through a proxy.
     pub(super) async fn send(
         &mut self,
         url: &Url,
@@ -51,12 +52,12 @@ struct IdleConnection {
     link: Link,
 }
 
-/// The open connections that are not in use.
+/// A pool of idle HTTP connections.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Idle(Arc<Mutex<Vec<IdleConnection>>>);
 
 impl Idle {
-    /// Takes a connection to `origin`, if there is one.
+    /// Removes and returns an idle connection to `origin`, if available.
     pub(super) fn take(&self, origin: &str) -> Option<Link> {
         let mut kept = self.current();
         let ready = |one: &IdleConnection| one.origin == origin && one.link.sender.is_ready();
@@ -64,7 +65,7 @@ impl Idle {
         Some(kept.swap_remove(place).link)
     }
 
-    /// Keeps a connection for a short time.
+    /// Returns a connection to the pool, where it stays until `IDLE_CONNECTION_TIMEOUT` elapses.
     pub(super) fn keep(&self, origin: String, link: Link) {
         let mut kept = self.current();
         if kept.len() >= IDLE_RECEIVERS {
@@ -72,6 +73,7 @@ impl Idle {
         }
         kept.push(IdleConnection { origin, since: clock::monotonic(), link });
         drop(kept);
+
         let all = self.clone();
         tokio::spawn(async move {
             tokio::time::sleep(IDLE_RECEIVER_KEPT).await;
@@ -79,7 +81,7 @@ impl Idle {
         });
     }
 
-    /// Removes connections that are too old or closed, and returns the others.
+    /// Locks the pool and removes expired or closed connections.
     fn current(&self) -> MutexGuard<'_, Vec<IdleConnection>> {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = clock::monotonic();

@@ -1,4 +1,5 @@
-//! Keeps the leases of deliveries. They are short, so that another process soon sends what a crashed one had claimed.
+//! Renews delivery leases. Leases are short, so that a crashed process's deliveries are taken over
+//! quickly.
 
 use super::attempt::error_chain;
 use crate::limits::LEASE_EXTENSIONS_APART_MS;
@@ -11,7 +12,8 @@ use hyperverge_logging::warn;
 use std::ops::Range;
 use std::time::Duration;
 
-/// Renews the lease of a delivery. Returns when it is finished, or another process has taken it over.
+/// Keeps renewing a delivery's lease until the delivery is finished or another process takes it
+/// over.
 pub(super) async fn keep(shared: &Shared, claimed: &Claimed, lease: Duration) {
     loop {
         tokio::time::sleep(lease / 3).await;
@@ -34,34 +36,40 @@ pub(super) fn milliseconds(lease: Duration) -> TimeDelta {
     TimeDelta::from_std(lease)
 }
 
-/// Notices when the database did not answer. Nobody could renew a lease then, so its end proves no crash.
+/// Detects periods in which the database was unresponsive.
+///
+/// No process can renew a lease during a stall, so a lease that expires then doesn't indicate a
+/// crash.
 #[derive(Debug, Default)]
 pub(super) struct DatabasePauses {
     answered_at: Option<Timestamp>,
     /// When the leases of all processes were last extended.
     resumed_at: Option<Timestamp>,
-    /// Leases that end in this time have yet to be extended to its end.
+    /// Leases that expire within this range must be extended to the end of the range.
     to_extend: Option<Range<Timestamp>>,
-    /// Those of other processes are not.
+    /// Whether to extend only this process's leases.
     is_only_own: bool,
 }
 
 impl DatabasePauses {
-    /// The database has answered with its time.
+    /// Records that the database responded at `now`, and detects any preceding stall.
     pub(super) fn handle_answer(&mut self, now: Timestamp, lease: Duration) {
         let lease_ms = milliseconds(lease);
         let paused_at = self.answered_at.replace(now).filter(|at| now - *at > lease_ms / 2);
         let Some(paused_at) = paused_at else { return };
+
         self.is_only_own = self.resumed_at.is_some_and(|at| now - at < LEASE_EXTENSIONS_APART_MS);
         if !self.is_only_own {
             self.resumed_at = Some(now);
         }
+
         let earlier = self.to_extend.take().filter(|span| span.end > paused_at);
         self.to_extend =
             Some(earlier.map_or(paused_at, |span| span.start)..now.saturating_add(lease_ms));
     }
 
-    /// Call it in each transaction in which `holder` claims.
+    /// Extends the leases affected by a recent stall. Call this in every transaction in which
+    /// `holder` claims deliveries.
     pub(super) async fn extend_leases(
         &mut self,
         tx: &mut Tx,

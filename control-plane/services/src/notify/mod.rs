@@ -1,16 +1,19 @@
-//! Step 7: sends the notifications that the outbox holds.
+//! Delivers the notifications in the outbox (step 7 in `ARCHITECTURE.md`).
 //!
-//! `dispatch.rs` reads the outbox on a signal and on a timer, and starts attempts. `attempt.rs`
-//! runs one of them, and `http.rs` and `email.rs` send. `hyperverge_control_core::notification`
-//! decides about order, retries and texts.
+//! `dispatch` polls the outbox on a signal or a timer and starts attempts. `attempt` runs a single
+//! attempt, which sends through `http` or `email`. Ordering, retry policy and message text are
+//! defined in `hyperverge_control_core::notification`.
 //!
-//! | a notification | because |
-//! |---|---|
-//! | arrives at least once | separate commits claim and finish it; after a crash it is sent again, with the same id |
-//! | arrives only once without a crash | one process holds its lease, and checks it at the end |
-//! | never waits for another receiver | attempts have a deadline, and a channel has few places, or one while it fails |
+//! Delivery has three guarantees:
 //!
-//! To add a kind of channel, see `control-plane/core/src/notification/channels/mod.rs`.
+//! - A notification is sent at least once. It is claimed and completed in separate transactions, so
+//!   after a crash it is resent with the same ID.
+//! - Barring a crash, it is sent only once. A single process holds its lease and verifies the lease
+//!   on completion.
+//! - It never waits for another receiver. Attempts have a timeout, and each channel is limited to a
+//!   few concurrent attempts, or one while it is failing.
+//!
+//! To add a channel type, see `control-plane/core/src/notification/channels/mod.rs`.
 
 mod account_mail;
 mod actions;
@@ -56,7 +59,8 @@ use futures_util::future::BoxFuture;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-/// Delivers until `cancel`. Then finishes attempts under way, or releases their deliveries.
+/// Delivers notifications until `cancel` is triggered, then finishes or releases the deliveries in
+/// progress.
 pub fn run(
     shared: Arc<Shared>,
     cancel: CancellationToken,

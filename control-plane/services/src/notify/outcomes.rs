@@ -1,4 +1,5 @@
-//! Records the results of attempts, many in one commit. During a commit, the next results gather.
+//! Records attempt results using group commit: results that arrive during a commit are batched into
+//! the next commit.
 
 use super::attempt::{error_chain, one_line};
 use crate::limits::DELIVERY_ERROR_CHARS;
@@ -15,31 +16,31 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// The pause after a failed commit.
+/// Delay before retrying a failed commit.
 const AGAIN: Duration = Duration::from_millis(250);
 
-/// A finished attempt.
+/// The result of a finished attempt, waiting to be stored.
 #[derive(Debug, Clone)]
 pub(super) struct Outcome {
     pub(super) claimed: Arc<Claimed>,
     pub(super) result: AttemptResult,
-    /// What later requests to the provider must refer to.
+    /// The provider's identifier for the message, used in later requests about it.
     pub(super) reference: Option<Value>,
 }
 
-/// The decision and its time in ms; `None` if the lease was lost.
+/// What happens next to a delivery and when that was stored, or `None` if its lease was lost.
 pub(super) type Recorded = Option<(AfterAttempt, Timestamp)>;
 
-/// Results that are not committed yet.
+/// Batches attempt results into shared transactions.
 #[derive(Debug, Default)]
 pub(super) struct Outcomes {
     waiting: Mutex<Vec<(Outcome, oneshot::Sender<Recorded>)>>,
-    /// Locked during a commit.
+    /// Held for the duration of a commit, so that only one runs at a time.
     turn: tokio::sync::Mutex<()>,
 }
 
 impl Outcomes {
-    /// Records a result. Tries again until that succeeds.
+    /// Stores a result, retrying until the commit succeeds.
     pub(super) async fn record(&self, shared: &Shared, outcome: &Outcome) -> Recorded {
         loop {
             match self.attempt(shared, outcome).await {
@@ -53,15 +54,18 @@ impl Outcomes {
         let (sender, mut recorded) = oneshot::channel();
         let waiting = || self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         waiting().push((outcome.clone(), sender));
+
         let _turn = self.turn.lock().await;
         match recorded.try_recv() {
             Ok(recorded) => return Some(recorded),
             Err(oneshot::error::TryRecvError::Closed) => return None,
             Err(oneshot::error::TryRecvError::Empty) => {}
         }
+
         let (outcomes, senders): (Vec<_>, Vec<_>) =
             std::mem::take(&mut *waiting()).into_iter().unzip();
-        // A result that cannot be recorded must not delay the others.
+        // If the batch fails, commit the results individually so that one bad result doesn't delay
+        // the others.
         let all = match commit(shared, &outcomes).await {
             Ok(all) => all.into_iter().map(Some).collect(),
             Err(_) if outcomes.len() > 1 => {
@@ -77,8 +81,9 @@ impl Outcomes {
             }
             Err(error) => vec![not_yet(&outcomes, &error)],
         };
+
         for (recorded, sender) in all.into_iter().zip(senders) {
-            // An attempt without an answer tries again.
+            // Dropping the sender without a value makes the waiting attempt retry.
             if let Some(recorded) = recorded {
                 sender.send(recorded).ok();
             }
@@ -94,7 +99,7 @@ fn not_yet(outcomes: &[Outcome], error: &StoreError) -> Option<Recorded> {
     None
 }
 
-/// Records all of them in one transaction.
+/// Stores all `outcomes` in a single transaction.
 async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
@@ -107,10 +112,12 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
     };
     let decided: Vec<(&Outcome, AfterAttempt)> =
         outcomes.iter().map(|one| (one, after(one))).collect();
+
     let is_delivered = |after: &AfterAttempt| after.next == Next::Delivered;
     let delivered = decided.iter().filter(|(_, after)| is_delivered(after));
     let delivered: Vec<&Claimed> = delivered.map(|(outcome, _)| &*outcome.claimed).collect();
     let settled = deliveries::finish_delivered(&mut tx, &delivered, now).await?;
+
     let (mut recorded, mut health) = (Vec::with_capacity(outcomes.len()), BTreeMap::new());
     for (outcome, after) in decided {
         let (claimed, delivery) = (&outcome.claimed, &outcome.claimed.delivery);
@@ -122,6 +129,7 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
             recorded.push(None);
             continue;
         }
+
         if let Some(reference) = &outcome.reference {
             deliveries::keep_reference(&mut tx, delivery, reference).await?;
         }
@@ -133,6 +141,7 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
         }
         recorded.push(Some((after, now)));
     }
+
     for ((organisation_id, id), failing_since) in health {
         channels::note_health(&mut tx, organisation_id, id, failing_since).await?;
     }

@@ -1,4 +1,4 @@
-//! Repeats open incidents to receivers that close an alert unless it is repeated.
+//! Periodically resends open incidents to receivers whose alerts expire unless they are refreshed.
 
 use super::config::OpenChannel;
 use super::http;
@@ -14,13 +14,13 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 const PERIOD: Duration = Duration::from_secs(60);
-/// Incidents that were resolved within this time are sent too, ms, because the first message may be
+/// Incidents resolved within this period are also resent, in case the first resolution message was
 /// lost.
 const ENDED_MS: TimeDelta = TimeDelta::from_mins(5);
-/// How long one receiver may take.
+/// Timeout for the request to each receiver.
 const CALL: Duration = Duration::from_secs(20);
 
-/// Runs until stopped. Several processes may send the same reminders.
+/// Refreshes alerts until `stop` is cancelled. Multiple processes may send the same refresh.
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     while stop.run_until_cancelled(tokio::time::sleep(PERIOD)).await.is_some() {
         if let Err(error) = remind(&shared).await {
@@ -29,7 +29,7 @@ pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     }
 }
 
-/// Sends one reminder to each such channel.
+/// Sends one refresh request to each channel whose alerts expire.
 pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
     let mut requests = Vec::new();
     let mut tx = shared.store.read().await?;
@@ -48,6 +48,7 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
         }
     }
     drop(tx);
+
     if requests.is_empty() {
         return Ok(());
     }
@@ -58,6 +59,7 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
             return Ok(());
         }
     };
+
     let sending = requests.into_iter().map(|(name, channel, request)| {
         let connector = senders.connector();
         async move {

@@ -1,4 +1,4 @@
-//! A report as a mail: its main figures in the body, and the whole report in attachments.
+//! Emails a report, with a summary in the body and the full report attached.
 
 use super::sender::Senders;
 use crate::reports::{self, CsvTable, Report};
@@ -8,7 +8,7 @@ use hyperverge_control_store::report_mails::QueuedMail;
 use lettre::message::header::ContentType;
 use lettre::message::{Attachment, MultiPart};
 
-/// What each recipient of a report gets.
+/// A rendered report email, which is the same for every recipient.
 #[derive(Debug)]
 pub struct ReportLetter {
     subject: String,
@@ -31,12 +31,12 @@ impl ReportLetter {
         }
     }
 
-    /// The size of the attachments.
+    /// Returns the total size of the attachments, in bytes.
     pub fn bytes(&self) -> usize {
         self.html.len() + self.csv.len()
     }
 
-    /// Makes one attempt.
+    /// Makes a single attempt to send the report to the recipient of `queued`.
     pub async fn send(&self, shared: &Shared, mail: &QueuedMail) -> anyhow::Result<AttemptResult> {
         let summary =
             MultiPart::alternative_plain_html(self.text.clone(), self.summary_html.clone());
@@ -46,6 +46,7 @@ impl ReportLetter {
             let kind = ContentType::parse(&format!("text/{format}; charset=utf-8"))?;
             body = body.singlepart(file.body(content.clone(), kind));
         }
+
         let senders = Senders::new(&shared.settings(), shared.roots())?;
         Ok(senders.email().send_parts((mail.id, &mail.recipient, &self.subject), body).await)
     }

@@ -1,7 +1,7 @@
-//! Signing secrets: `whsec_` and 24 to 64 random bytes in base64.
+//! Webhook signing secrets, formatted as `whsec_` followed by 24 to 64 random bytes in base64.
 //!
-//! A secret is shown once, when it is created. It is stored encrypted with the wrapping key, and
-//! bound to its channel.
+//! A secret is only shown once, when it is created. It is stored encrypted with the wrapping key
+//! and bound to its channel.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -13,11 +13,11 @@ use rand::{CryptoRng, RngExt};
 const PREFIX: &str = "whsec_";
 const BYTES: usize = 32;
 
-/// A webhook's signing key. Only [`Self::reveal`] shows it as text.
+/// A webhook's signing secret. Its value is only exposed by [`Self::reveal`].
 #[derive(Clone, PartialEq, Eq)]
 pub struct SigningSecret(Vec<u8>);
 
-/// Why a stored secret cannot be used.
+/// An error from loading a channel's signing secret.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     #[error("the channel has no signing secret")]
@@ -33,7 +33,7 @@ impl SigningSecret {
         Self(key.to_vec())
     }
 
-    /// The text with which the owner configures the receiver.
+    /// Returns the secret in the `whsec_` format that users configure in their receiver.
     pub fn reveal(&self) -> String {
         format!("{PREFIX}{}", STANDARD.encode(&self.0))
     }
@@ -48,7 +48,7 @@ impl SigningSecret {
         keys.seal(sealed_secret_place(organisation_id, channel_id).as_bytes(), &self.0)
     }
 
-    /// The secret of a stored channel.
+    /// Decrypts a stored channel's signing secret.
     pub fn open(keys: &Keys, channel: &Channel) -> Result<Self, SecretError> {
         let sealed = channel.sealed_secret.as_ref().ok_or(SecretError::Missing)?;
         let place = sealed_secret_place(channel.organisation_id, channel.id);
@@ -56,7 +56,7 @@ impl SigningSecret {
     }
 }
 
-/// The encryption binds a secret to its channel.
+/// Returns the encryption context that binds a signing secret to its channel.
 pub fn sealed_secret_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel/{organisation_id}/{channel_id}")
 }

@@ -1,4 +1,4 @@
-//! Sends a message over HTTP or by mail, as its channel requires.
+//! Sends a message over HTTP or email, depending on its channel.
 
 use super::config::OpenChannel;
 use super::connect::{ConnectError, Connector};
@@ -17,7 +17,7 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-/// How far an attempt has come. It can be read after the attempt was stopped.
+/// Tracks how far an attempt got. Remains readable after the attempt is cancelled.
 #[derive(Debug, Clone, Default)]
 pub struct Progress {
     is_sent: Arc<AtomicBool>,
@@ -26,18 +26,18 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Call this before the first byte that may complete the message. From then on it may have
-    /// arrived.
+    /// Records that the message may have been delivered. Call this before writing any data that
+    /// could complete the message.
     pub fn sent(&self) {
         self.is_sent.store(true, Ordering::SeqCst);
     }
 
-    /// Whether [`Self::sent`] was called.
+    /// Returns `true` if [`Self::mark_sent`] has been called.
     pub fn may_have_arrived(&self) -> bool {
         self.is_sent.load(Ordering::SeqCst)
     }
 
-    /// Keeps what later requests to the provider must refer to.
+    /// Stores the provider's identifier for the message, for use in later requests.
     pub(super) fn keep(&self, reference: Option<Value>) {
         if let Some(reference) = reference {
             self.reference.get_or_init(|| reference);
@@ -60,7 +60,7 @@ impl Progress {
     }
 }
 
-/// Why the configuration allows no delivery at all.
+/// A configuration error that prevents all deliveries.
 #[derive(Debug, thiserror::Error)]
 pub enum NotifyError {
     #[error("mail.smtp_url {0}")]
@@ -73,7 +73,7 @@ pub enum NotifyError {
     Tls(#[source] ConnectError),
 }
 
-/// Sends to channels of every kind.
+/// The HTTP and email transports, which together serve all channel types.
 #[derive(Debug)]
 pub struct Senders {
     connector: Connector,
@@ -81,7 +81,7 @@ pub struct Senders {
 }
 
 impl Senders {
-    /// Creates senders for these settings, which trust `roots`.
+    /// Creates senders that use `settings` and trust the CAs in `roots`.
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Result<Self, NotifyError> {
         let allow = settings.egress.allow.iter().map(|network| network.parse());
         let allow = allow.collect::<Result<Vec<_>, _>>().map_err(|_| NotifyError::Egress)?;
@@ -89,17 +89,17 @@ impl Senders {
         Ok(Self { email: EmailSender::new(settings, &connector)?, connector })
     }
 
-    /// The same senders for URLs that anybody can enter.
+    /// Restricts the senders for use with URLs supplied by anonymous visitors.
     pub(super) fn for_visitors(self) -> Self {
         Self { connector: self.connector.for_visitors(), ..self }
     }
 
-    /// Sends a mail that belongs to no channel.
+    /// Sends an email that isn't associated with a channel.
     pub(super) async fn mail(&self, outgoing: &Outgoing, progress: &Progress) -> AttemptResult {
         self.email.send(outgoing, progress).await
     }
 
-    /// Makes one attempt. It can be dropped at any time.
+    /// Makes a single delivery attempt. The future may be dropped at any point.
     pub(super) async fn send(
         &self,
         channel: &OpenChannel,
@@ -112,12 +112,13 @@ impl Senders {
                 request.headers.extend(trace.map(|it| (TRACEPARENT.to_owned(), it.traceparent())));
                 http::post(&self.connector, channel, outgoing, request, progress).await
             }
-            // Boxed, or every attempt would carry and copy the state of an SMTP session.
+            // Box the future, so that the large SMTP session state isn't embedded in every attempt.
             Payload::Mail => Box::pin(self.email.send(outgoing, progress)).await,
         }
     }
 
-    /// Updates an earlier message after this one was accepted, if the channel does that.
+    /// Edits the incident's original message after `outgoing` has been delivered, if the channel
+    /// supports that.
     pub(super) async fn follow_up(&self, channel: &OpenChannel, outgoing: &Outgoing) {
         let Some(request) = channel.config.follow_up(outgoing) else { return };
         let progress = Progress::default();

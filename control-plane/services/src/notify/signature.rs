@@ -1,5 +1,7 @@
-//! `webhook-signature`: `v1,` and an HMAC-SHA256 of `id.timestamp.body` in base64, or `v1a,` and an
-//! Ed25519 signature.
+//! Computes `webhook-signature` values over `id.timestamp.body`.
+//!
+//! A signature is either `v1,` followed by an HMAC-SHA256, or `v1a,` followed by an Ed25519
+//! signature, in base64.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

@@ -1,7 +1,8 @@
-//! The keys with which a channel signs. After a rotation, the earlier ones sign too for some time.
+//! A channel's signing keys. After a rotation, requests are also signed with the previous keys for
+//! a while.
 //!
-//! `v1` uses a secret that the receiver also has. `v1a` uses a private key that only the control
-//! plane has, so anybody can verify it with the public key.
+//! The `v1` scheme uses a secret shared with the receiver. The `v1a` scheme uses a private key that
+//! only the control plane holds, so anyone with the public key can verify its signatures.
 
 use super::secret::{SecretError, SigningSecret, sealed_secret_place};
 use super::signature::{sign, sign_asymmetric};
@@ -17,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 const PUBLIC_PREFIX: &str = "whpk_";
 
-/// The keys in use, the newest first.
+/// A channel's active signing keys, most recent first.
 pub(super) struct SigningKeys {
     secrets: Vec<Vec<u8>>,
     signers: Vec<SigningKey>,
@@ -26,7 +27,8 @@ pub(super) struct SigningKeys {
 #[derive(Serialize, Deserialize)]
 struct Pair {
     secret: Vec<u8>,
-    /// `None` in channels of an older version. The next rotation creates one.
+    /// The Ed25519 private key. Channels created by older versions have none until their next key
+    /// rotation.
     signer: Option<[u8; 32]>,
 }
 
@@ -45,6 +47,7 @@ impl SigningKeys {
             let json = keys.open_sealed(place.as_bytes(), sealed)?;
             pairs.extend(serde_json::from_slice::<Pair>(&json).ok());
         }
+
         let signers = pairs.iter().filter_map(|pair| pair.signer.as_ref());
         Ok(Self {
             signers: signers.map(SigningKey::from_bytes).collect(),
@@ -52,8 +55,7 @@ impl SigningKeys {
         })
     }
 
-    /// The `webhook-signature` header: one signature of each kind for each key, separated by
-    /// spaces.
+    /// Returns the `webhook-signature` header value, with one space-separated signature per key.
     pub(super) fn header(&self, id: &str, timestamp: i64, body: &[u8]) -> String {
         let symmetric = self.secrets.iter().map(|secret| sign(secret, id, timestamp, body));
         let asymmetric = self.signers.iter().map(|key| sign_asymmetric(key, id, timestamp, body));
@@ -61,7 +63,7 @@ impl SigningKeys {
     }
 }
 
-/// Gives a channel new keys. The present ones continue to sign until `keep_until`, ms.
+/// Generates new keys for a channel. Requests are also signed with the old keys until `keep_until`.
 pub fn renew_keys(
     keys: &Keys,
     channel: &mut Channel,
@@ -73,10 +75,12 @@ pub fn renew_keys(
         Some(_) => Some(newest(keys, channel)?),
         None => None,
     };
+
     let signer = SigningKey::from_bytes(&rng.random());
     let secret = SigningSecret::generate(rng);
     let seal = |place: String, plain: &[u8]| keys.seal(place.as_bytes(), plain);
     let public = STANDARD.encode(signer.verifying_key().as_bytes());
+
     let signing = &mut channel.signing;
     signing.sealed_signer = Some(seal(sealed_signer_place(organisation, id), signer.as_bytes()));
     signing.public_key = Some(format!("{PUBLIC_PREFIX}{public}"));
@@ -101,12 +105,12 @@ fn newest(keys: &Keys, channel: &Channel) -> Result<Pair, SecretError> {
     })
 }
 
-/// The encryption binds a private key to its channel.
+/// Returns the encryption context that binds a private key to its channel.
 pub fn sealed_signer_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel-signer/{organisation_id}/{channel_id}")
 }
 
-/// The encryption binds earlier keys to their channel.
+/// Returns the encryption context that binds the previous signing keys to their channel.
 pub fn sealed_previous_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel-previous/{organisation_id}/{channel_id}")
 }

@@ -1,4 +1,4 @@
-//! Tests a channel: sends one message at once, without the outbox, and returns the result.
+//! Sends a test notification to a channel immediately, bypassing the outbox.
 
 use super::attempt::one_line;
 use super::config::OpenChannel;
@@ -11,7 +11,7 @@ use hyperverge_control_core::notification::{AttemptResult, Content, Message, Out
 use hyperverge_control_store::channels::Channel;
 use std::net::IpAddr;
 
-/// Why a channel was not tested.
+/// An error that prevented a test notification from being attempted.
 #[derive(Debug, thiserror::Error)]
 pub enum TestError {
     #[error("too many channels are being tried out")]
@@ -20,22 +20,23 @@ pub enum TestError {
     Configuration(#[from] NotifyError),
 }
 
-/// The result of a test for one recipient.
+/// The outcome of sending a test notification to one recipient.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tested {
     /// Empty if this kind of channel has no recipients.
     pub recipient: String,
     pub accepted: bool,
-    /// Why the message was not accepted.
+    /// The delivery error, if the message was not accepted.
     pub error: Option<String>,
     /// The private address that the egress policy blocked.
     pub blocked_address: Option<IpAddr>,
 }
 
-/// Sends a test message to each recipient of `channel` and waits for the answers.
+/// Sends a test message to each recipient of `channel` and waits for the results.
 pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Tested>, TestError> {
     let _permit = shared.channel_test_permits.try_acquire().map_err(|_| TestError::Busy)?;
     let senders = Senders::new(&shared.settings(), shared.roots())?;
+
     let tests = channel.config.recipients().into_iter().map(|recipient| {
         let senders = &senders;
         async move {
@@ -64,6 +65,7 @@ async fn send_one(
         Ok(opened) => opened,
         Err(why) => return AttemptResult::Failed { why, retry_after: None },
     };
+
     let outgoing = Outgoing {
         id: clock::new_id(),
         channel_name: channel.name.clone(),
@@ -75,6 +77,7 @@ async fn send_one(
         reference: None,
         subscription: None,
     };
+
     let sending = senders.send(&opened, &outgoing, None, progress);
     match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(result) => {

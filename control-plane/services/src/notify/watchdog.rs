@@ -1,8 +1,8 @@
-//! Calls an external service, which raises an alert when the calls stop.
+//! A dead man's switch: pings an external service, which raises an alert when the pings stop.
 //!
-//! `[watchdog] url` is called once a minute while the way from a result to a notification works:
-//! the database accepts writes, results arrive, and notifications are decided and sent. Every
-//! process that sends notifications calls it.
+//! `[watchdog] url` is pinged once a minute as long as the alerting pipeline is healthy: the
+//! database accepts writes, results arrive, and notifications are planned and delivered. Every
+//! process that delivers notifications sends pings.
 
 use super::connect::Connector;
 use super::http;
@@ -18,14 +18,13 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 const PERIOD: Duration = Duration::from_secs(60);
-/// How long the tasks of a new process have before the first check.
+/// Delay before the first health check, which gives background tasks time to start.
 const START: Duration = Duration::from_secs(3);
-/// The pause before the next check if the service was not called.
+/// Delay before retrying after a ping failed or was skipped.
 const AGAIN: Duration = Duration::from_secs(15);
-/// How long one call may take.
 const CALL: Duration = Duration::from_secs(20);
 
-/// Runs until stopped.
+/// Pings the watchdog periodically until `stop` is cancelled.
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     let mut pause = START;
     while stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_some() {
@@ -45,11 +44,13 @@ async fn beat(shared: &Shared) -> Result<(), String> {
     if url.is_empty() {
         return Ok(());
     }
+
     let pulse = read(shared).await.map_err(|error| format!("the database: {error}"))?;
     if let Some(why) = obstacle(&pulse) {
         return Err(why.to_owned());
     }
-    // The operator set the URL, so its address is allowed.
+
+    // The operator configured this URL, so its address is exempt from the egress rules.
     let connector =
         Connector::new(Vec::new(), &settings.egress, shared.roots()).map_err(NotifyError::Tls);
     let connector = connector.map_err(|error| error.to_string())?.for_operators_server();
@@ -66,6 +67,7 @@ async fn read(shared: &Shared) -> Result<Pulse, StoreError> {
     let now = tx.now().await?;
     let pulse = pulse::read(&mut tx, now).await?;
     tx.commit().await?;
+
     let last = &shared.metrics.task_last_success_timestamp_seconds;
     let sent_at = last.with_label_values(&["delivery"]).get() * 1_000.0;
     Ok(Pulse { outbox_age_ms: clock::wall_ms() - Timestamp::from_millis(sent_at as i64), ..pulse })

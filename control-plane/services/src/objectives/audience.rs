@@ -1,4 +1,4 @@
-//! Finds the outages that the channels of an objective know. Those cause no second alert.
+//! Determines which outages an SLO's channels are already notified of, to avoid duplicate alerts.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, MonitorId, OrganisationId};
@@ -12,17 +12,17 @@ use hyperverge_control_core::uptime::OutageIncident;
 use hyperverge_control_store::{StoreError, Tx, alerts, groups, incidents, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Some channels, and what they know.
+/// A set of channels that receive an SLO's alerts.
 #[derive(Debug)]
 pub struct Audience<'a> {
     recipients: &'a RecipientResolver,
     channels: BTreeSet<ChannelId>,
-    /// Those that know an outage which others do not know.
+    /// Channels that were notified of an outage that did not reach the whole audience.
     informed: BTreeSet<ChannelId>,
 }
 
 impl<'a> Audience<'a> {
-    /// The channels of the objective at any severity.
+    /// Collects the channels that receive the SLO's alerts at any severity.
     pub fn of(spec: &ObjectiveSpec, recipients: &'a RecipientResolver) -> Self {
         let facts = |severity| Facts {
             subject: SubjectKind::Objective,
@@ -41,7 +41,8 @@ impl<'a> Audience<'a> {
         }
     }
 
-    /// Each channel that knows more than the others, as an audience of its own.
+    /// Returns a single-channel audience for each channel that was notified of an outage that other
+    /// channels missed.
     pub fn informed(&self) -> Vec<(ChannelId, Self)> {
         let alone = |id: &ChannelId| {
             (*id, Self { channels: [*id].into(), informed: BTreeSet::new(), ..*self })
@@ -49,7 +50,7 @@ impl<'a> Audience<'a> {
         self.informed.iter().map(alone).collect()
     }
 
-    /// Sets [`OutageIncident::is_notified`] of these outages, by monitor.
+    /// Sets [`OutageIncident::is_notified`] on each of `outages`, which is keyed by monitor ID.
     pub(super) async fn judge(
         &mut self,
         tx: &mut Tx,
@@ -60,8 +61,10 @@ impl<'a> Audience<'a> {
         if ids.is_empty() {
             return Ok(());
         }
+
         let stored = incidents::these(tx, organisation, ids.clone()).await?;
-        // The alert of a parent lists the outages that it suppresses.
+        // An outage suppressed by a parent monitor is listed in the parent's alert, so look up that
+        // alert too.
         let listed = stored.iter().filter(|it| !it.paged).filter_map(|it| it.group_id).collect();
         let listing =
             groups::some(tx, organisation, listed).await?.into_iter().filter(|it| !it.quiet);
@@ -77,6 +80,7 @@ impl<'a> Audience<'a> {
             monitors::newest_specs(tx, organisation, outages.keys().copied().collect()).await?;
         let stored: BTreeMap<IncidentId, Incident> =
             stored.into_iter().map(|it| (it.id, it)).collect();
+
         for (monitor, outage) in
             outages.iter_mut().flat_map(|(id, all)| all.iter_mut().map(move |it| (id, it)))
         {
@@ -84,18 +88,24 @@ impl<'a> Audience<'a> {
             else {
                 continue;
             };
+
             let lead = incident.group_id.and_then(|id| leads.get(&id)).unwrap_or(&incident.id);
             let mut known = receptions.get(lead).cloned().unwrap_or_default();
-            if let Some(spec) = specs.get(monitor).filter(|_| outage.is_open) {
+            if outage.is_open
+                && let Some(spec) = specs.get(monitor)
+            {
                 for channel in self.recipients.of(&spec.notify, &incident.facts(Some(&spec.labels)))
                 {
                     known.entry(channel).or_insert(Reception::Pending);
                 }
             }
+
             let knows = |id: &&ChannelId| known.get(id).is_some_and(|it| *it != Reception::Failed);
             let knowing: Vec<ChannelId> = self.channels.iter().filter(knows).copied().collect();
             outage.is_notified = !knowing.is_empty() && knowing.len() == self.channels.len();
-            self.informed.extend(knowing.into_iter().filter(|_| !outage.is_notified));
+            if !outage.is_notified {
+                self.informed.extend(knowing);
+            }
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Reads the past of an objective's monitors, for its state and for reports.
+//! Loads the history of an SLO's monitors, for SLO evaluation and reports.
 
 mod audience;
 mod slow;
@@ -15,7 +15,9 @@ use hyperverge_control_store::slow_days::SlowKey;
 use hyperverge_control_store::{Store, StoreError, pasts, suppressions};
 use std::ops::Range;
 
-/// The past of an objective's `members` within `range`. Without an `audience`, it causes no alert.
+/// Loads the combined history of an SLO's `members` within `range`.
+///
+/// If `audience` is `None`, the returned history does not trigger alerts.
 pub async fn past(
     store: &Store,
     organisation: OrganisationId,
@@ -34,6 +36,7 @@ pub async fn past(
         }
         let mut suppressed = suppressions::covering(&mut tx, organisation, ids, &recent).await?;
         drop(tx);
+
         let mut parts = vec![whole];
         for member in some {
             let monitor = member.monitor.id;
@@ -59,5 +62,6 @@ pub async fn past(
         }
         whole = ObjectivePast::worst(&parts);
     }
+
     Ok(whole)
 }

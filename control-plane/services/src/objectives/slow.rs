@@ -1,5 +1,6 @@
-//! Finds the slow times of a monitor. A day that is over is calculated once, and again only if late
-//! results add to it.
+//! Computes the periods in which a monitor exceeded an SLO's latency threshold.
+//!
+//! Completed days are cached, and only recalculated if late results arrive.
 
 use crate::limits::SLOW_DAYS_READ;
 use hyperverge_control_core::objective::slow::{SlowPolicy, SlowRule};
@@ -11,7 +12,7 @@ use std::ops::Range;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// The slow times of the days of `range`.
+/// Returns the timeline of slow periods for all days that overlap `range`.
 pub(super) async fn timeline(
     store: &Store,
     key: SlowKey,
@@ -26,13 +27,15 @@ pub(super) async fn timeline(
     let Some(rule) = SlowRule::new(key.limit_ms, policies.collect()) else {
         return Ok(Timeline::default());
     };
+
     let mut known = slow_days::read(&mut tx, key, &days).await?;
     let mut counts = slow_days::check_counts(&mut tx, key, &days).await?;
-    // Until its first check, today rests on those of yesterday.
+    // Include today even if it has no checks yet, because yesterday's last checks carry over.
     if days.contains(&day_of(now)) {
         counts.entry(day_of(now)).or_default();
     }
     counts.retain(|day, checks| known.get(day).is_none_or(|it| it.checks < *checks));
+
     let (outdated, mut new) = (Vec::from_iter(counts), Vec::new());
     for run in outdated.chunk_by(|one, next| one.0 + 1 == next.0) {
         for some in run.chunks(SLOW_DAYS_READ) {
@@ -40,6 +43,7 @@ pub(super) async fn timeline(
         }
     }
     drop(tx);
+
     let over = new.partition_point(|it| time_of(it.day).end + rule.margin_ms() <= now);
     if over > 0 {
         let mut tx = store.begin().await?;
@@ -48,11 +52,12 @@ pub(super) async fn timeline(
         }
         tx.commit().await?;
     }
+
     known.extend(new.into_iter().map(|it| (it.day, it)));
     Ok(Timeline::worst(known.values().map(|it| &it.timeline)))
 }
 
-/// `days` follow each other, and each has its number of checks.
+/// Calculates the slow periods of consecutive `days`, given as `(day, check count)` pairs.
 async fn calculate(
     tx: &mut Tx,
     key: SlowKey,
@@ -67,9 +72,11 @@ async fn calculate(
         regions
             .push(rule.region(&durations::timings(tx, series.id, &read).await?, now.min(read.end)));
     }
+
     let whole = rule.monitor(regions, &(first.start..last.end.min(now + TimeDelta::MILLISECOND)));
-    let day = |&(day, checks)| SlowDay { day, checks, timeline: whole.within(&[time_of(day)]) };
-    Ok(days.iter().map(day).collect())
+    let to_slow_day =
+        |&(day, checks)| SlowDay { day, checks, timeline: whole.within(&[time_of(day)]) };
+    Ok(days.iter().map(to_slow_day).collect())
 }
 
 fn time_of(day: i64) -> Range<Timestamp> {

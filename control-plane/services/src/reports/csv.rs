@@ -1,4 +1,4 @@
-//! One table of a report as CSV. Shares are from 0 to 1, and times are UTC.
+//! Renders report tables as CSV. Ratios range from 0 to 1, and timestamps are in UTC.
 
 use super::figures::{ReportChecks, ReportFigures};
 use super::model::{
@@ -16,7 +16,7 @@ const OUTAGE: &str = "monitor,started_at,ended_at,added,cause,incident,counted_s
     seconds_to_acknowledge,seconds_to_recover";
 const CORRECTION: &str = "kind,starts_at,ends_at,reason,monitors";
 
-/// The rows of a CSV file.
+/// The report table to export as CSV.
 #[derive(Debug, Clone, Copy)]
 pub enum CsvTable {
     Monitors,
@@ -28,7 +28,7 @@ pub enum CsvTable {
 }
 
 impl CsvTable {
-    /// Every table with its name in the API.
+    /// All tables, paired with their API names.
     pub const ALL: [(&str, Self); 6] = [
         ("monitors", Self::Monitors),
         ("labels", Self::Labels),

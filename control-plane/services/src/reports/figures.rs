@@ -1,4 +1,4 @@
-//! The figures that rows of a report have. `GET /history` shows some of them too.
+//! Statistics shown in report rows. Some are also returned by `GET /history`.
 
 use hyperverge_control_core::report::Tally;
 use hyperverge_control_core::series::Histogram;
@@ -7,17 +7,17 @@ use hyperverge_control_core::uptime::TimeSpent;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// The seconds that a monitor had each verdict.
+/// The time that a monitor spent in each verdict, in seconds.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct TimeByVerdict {
-    /// The share of time in which the monitor was not down, from 0 to 1, rounded down.
+    /// The fraction of time in which the monitor was not down, from 0 to 1, rounded down.
     pub(super) uptime: Option<f64>,
     pub(super) up: f64,
     pub(super) degraded: f64,
     pub(super) down: f64,
     pub(super) unknown: f64,
     pub(super) maintenance: f64,
-    /// The seconds that corrections exclude. Absent if there are none.
+    /// The time excluded by corrections, in seconds. Omitted if zero.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) excluded: Option<f64>,
 }
@@ -36,10 +36,11 @@ impl From<TimeSpent> for TimeByVerdict {
     }
 }
 
-/// The scheduled checks of all regions, also those during maintenance.
+/// Counts of scheduled checks across all regions, including checks during maintenance.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CheckCounts {
-    /// The share of them that did not fail, from 0 to 1, rounded down. Null without checks.
+    /// The fraction of checks that did not fail, from 0 to 1, rounded down. Null if there were no
+    /// checks.
     pub(super) good_share: Option<f64>,
     pub(super) total: u64,
     pub(super) failed: u64,
@@ -52,7 +53,8 @@ impl CheckCounts {
     }
 }
 
-/// Scheduled checks, and the durations of the successful ones. Corrections do not change them.
+/// Counts of scheduled checks, and response time percentiles of successful checks. Not affected by
+/// corrections.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportChecks {
     #[serde(flatten)]
@@ -71,7 +73,7 @@ impl From<&Histogram> for ReportChecks {
     }
 }
 
-/// What one region saw.
+/// Check statistics for one region.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportRegion {
     pub(super) region: String,
@@ -84,26 +86,27 @@ impl ReportRegion {
     }
 }
 
-/// The figures of one monitor. For several, times are added, so the uptime is their average.
+/// Statistics for a monitor or a group of monitors. For a group, durations are summed, so the
+/// uptime is the group's average.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportFigures {
     pub(super) monitors: usize,
     pub(super) time: TimeByVerdict,
-    /// The same without corrections.
+    /// The time spent in each verdict before corrections are applied.
     pub(super) measured: TimeByVerdict,
-    /// The seconds in which it was paused, or did not exist yet.
+    /// The time during which the monitor was paused or did not exist yet, in seconds.
     pub(super) unchecked_seconds: f64,
     pub(super) checks: ReportChecks,
-    /// The outages that lower the uptime.
+    /// The number of outages that count against uptime.
     pub(super) outages: usize,
-    /// Of the outages that somebody acknowledged.
+    /// Mean time to acknowledge, over the outages that were acknowledged.
     pub(super) mean_seconds_to_acknowledge: Option<f64>,
-    /// Of the outages that ended with a recovery.
+    /// Mean time to recover, over the outages that ended in a recovery.
     pub(super) mean_seconds_to_recover: Option<f64>,
 }
 
 impl ReportFigures {
-    /// The seconds of all its monitors together.
+    /// Returns the total time covered, summed over all monitors.
     pub(super) fn seconds(&self) -> f64 {
         let TimeByVerdict { up, degraded, down, unknown, maintenance, excluded, .. } = self.time;
         up + degraded

@@ -1,4 +1,4 @@
-//! Reads what a report needs of some monitors.
+//! Loads the report data for a batch of monitors.
 
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::selection::Member;
@@ -8,20 +8,21 @@ use hyperverge_control_core::uptime::{MonitorPast, OutageIncident};
 use hyperverge_control_store::{Store, StoreError, durations, monitors, pasts, series};
 use std::ops::Range;
 
-/// A monitor of a report.
+/// The data that a report needs about one monitor.
 #[derive(Debug)]
 pub(super) struct LoadedMonitor<'a> {
     pub(super) member: &'a Member<'a>,
-    /// Its present title, so that people can give it one for a customer's report.
+    /// The monitor's current title, so that a title added after the period still appears in a
+    /// customer's report.
     pub(super) title: Option<String>,
-    /// Its target at the end of the period.
+    /// The monitor's target at the end of the period.
     pub(super) target: Option<String>,
     pub(super) past: MonitorPast,
     pub(super) incidents: Vec<OutageIncident>,
     pub(super) checks: Vec<RegionChecks>,
 }
 
-/// The checks of one region within one of [`Member::parts`].
+/// One region's checks during a single time range from [`Member::parts`].
 #[derive(Debug)]
 pub(super) struct RegionChecks {
     pub(super) region: String,
@@ -38,13 +39,14 @@ pub(super) async fn monitors<'a>(
 ) -> Result<Vec<LoadedMonitor<'a>>, StoreError> {
     let tx = &mut store.read().await?;
     let ids = Vec::from_iter(members.iter().map(|it| it.monitor.id));
-    // An outage of the period may end after it.
+    // Read up to the current time, because an outage may end after the reporting period.
     let until_now = period.start..tx.now().await? + TimeDelta::MILLISECOND;
     let mut pasts = pasts::read(tx, organisation, &ids, &until_now).await?;
     let mut incidents = pasts::outage_incidents(tx, organisation, &ids, period).await?;
     let mut then = pasts::specs_before(tx, organisation, &ids, period.end).await?;
     let mut present = monitors::newest_specs(tx, organisation, ids.clone()).await?;
     let all_series = series::of_monitors(tx, organisation, ids).await?;
+
     let (mut loaded, mut wanted, mut owners) = (Vec::new(), Vec::new(), Vec::new());
     for member in members {
         let id = &member.monitor.id;
@@ -64,6 +66,7 @@ pub(super) async fn monitors<'a>(
             checks: Vec::new(),
         });
     }
+
     let histograms = durations::histograms(tx, &wanted).await?;
     for ((place, series, starts_at), histogram) in owners.into_iter().zip(histograms) {
         if histogram != Histogram::default() {

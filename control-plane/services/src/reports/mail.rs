@@ -1,4 +1,4 @@
-//! The body of a report's mail: its main figures, as text and as HTML.
+//! Renders the body of a report email: the key statistics, in plain text and HTML.
 
 use super::model::{Report, ReportObjective};
 use super::text::{amount, coverage, percent, promise};
@@ -7,7 +7,7 @@ use crate::look::mail::{Mail, Tone, list};
 use hyperverge_control_core::objective::ObjectiveStatus;
 use maud::{Markup, html};
 
-/// Objectives that a mail names. Missed ones come first.
+/// Maximum number of SLOs listed in an email. Missed SLOs are listed first.
 const NAMED: usize = 20;
 const ATTACHED: &str =
     "The attached page has the whole report. The CSV file has a row for each service.";
@@ -33,6 +33,7 @@ pub fn mail_html(report: &Report) -> String {
             div style=(quiet) { (achieved(report, it)) ". Target: " (promise(it)) }
         }
     }));
+
     let body = html! {
         div style="margin-top:16px" {
             @for (name, value) in figures(report) {
@@ -45,6 +46,7 @@ pub fn mail_html(report: &Report) -> String {
         (list("SLOs", &objectives))
         p style=(quiet) { (ATTACHED) }
     };
+
     let label = &format!("{} ({})", report.period, report.time_zone);
     Mail { tone: Tone::Neutral, label, title: &report.title, body, footer: &footer(report) }.html()
 }
@@ -60,6 +62,7 @@ fn figures(Report { total, corrections, .. }: &Report) -> Vec<(&'static str, Str
     if total.checks.counts.failed > 0 {
         figures.push(("Good checks", percent(total.checks.counts.good_share)));
     }
+
     let of_time = if total.monitors > 1 { " of the time" } else { "" };
     for (name, seconds) in [("Degraded", total.time.degraded), ("Without data", total.time.unknown)]
     {
@@ -67,6 +70,7 @@ fn figures(Report { total, corrections, .. }: &Report) -> Vec<(&'static str, Str
             figures.push((name, format!("{}{of_time}", amount(total, seconds))));
         }
     }
+
     figures.push(("Outages", total.outages.to_string()));
     figures
 }

@@ -1,7 +1,7 @@
-//! Makes reports, for the API and for schedules.
+//! Generates availability reports, either on demand through the API or on a schedule.
 //!
-//! `load.rs` reads monitors in batches, and `sums.rs` adds each to the rows that it belongs to.
-//! `model.rs` is the finished report, from which all formats are written.
+//! `load` reads monitors in batches, and `builder` aggregates them into report rows. `model`
+//! defines the finished report, from which every output format is rendered.
 
 mod csv;
 mod figures;
@@ -46,10 +46,10 @@ use tokio::sync::Semaphore;
 
 static PLACES: Semaphore = Semaphore::const_new(REPORTS_AT_ONCE);
 
-/// What a report is about.
+/// The period, monitors and options for a report.
 #[derive(Debug)]
 pub struct ReportRequest {
-    /// In the past, ms.
+    /// The reporting period, which must be in the past.
     pub period: Range<Timestamp>,
     pub calendar: Calendar,
     pub monitors: Vec<String>,
@@ -57,7 +57,7 @@ pub struct ReportRequest {
     pub group_by: Option<String>,
     pub title: Option<String>,
     pub is_public: bool,
-    /// With more monitors than this, the checks of the last hours are left out.
+    /// If the report has more monitors than this, its check statistics omit the last few hours.
     pub recent_monitors: usize,
 }
 
@@ -77,7 +77,7 @@ impl ReportRequest {
         }
     }
 
-    /// The time from which on checks are left out, if any are.
+    /// Returns the time after which checks are omitted, or `None` if all checks are included.
     fn checks_until(&self, monitors: usize, now: Timestamp) -> Option<Timestamp> {
         let packed_until = now - TimeDelta::from_std(COMPACTED_AFTER + COMPACTION_INTERVAL);
         let summarised_until = packed_until - packed_until % SUMMARISED_FROM_US.to_millis();
@@ -90,7 +90,7 @@ impl ReportRequest {
     }
 }
 
-/// Why there is no report.
+/// An error generating a report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
     #[error(transparent)]
@@ -99,7 +99,10 @@ pub enum ReportError {
     TooLarge(FieldProblem),
 }
 
-/// Makes a report. Each batch has its own transaction, so that a large report holds none for long.
+/// Generates a report.
+///
+/// Each batch of monitors uses a separate transaction, to keep transactions short for large
+/// reports.
 pub fn build<'a>(
     store: &'a Store,
     organisation: OrganisationId,
@@ -113,12 +116,14 @@ pub fn build<'a>(
         let name = name.filter(|name| name != organisations::FIRST_NAME).unwrap_or_default();
         let now = tx.now().await?;
         drop(tx);
+
         let mut members = request.selection().members(&known, period);
         if members.len() > REPORT_MONITORS {
             let rule = format!("must select at most {REPORT_MONITORS} monitors");
             return Err(ReportError::TooLarge(FieldProblem::new("label", rule)));
         }
         members.sort_by_key(|it| (it.identity().name.clone(), it.monitor.id));
+
         let mut sums = Sums::new(request, &members).map_err(ReportError::TooLarge)?;
         let checks_until = request.checks_until(members.len(), now);
         let read = |some| load::monitors(store, organisation, some, period, checks_until);
@@ -127,6 +132,7 @@ pub fn build<'a>(
         while let Some(batch) = batches.try_next().await? {
             batch.iter().for_each(|monitor| sums.add(monitor));
         }
+
         let mut report = sums.finish(name, now);
         report.checks_until = checks_until.map(ApiTimestamp::from);
         report.objectives = judge(store, organisation, (&known, &members), period).await?;
@@ -137,7 +143,9 @@ pub fn build<'a>(
     })
 }
 
-/// Judges the objectives whose monitors and times are all in the report. Others may be another customer's.
+/// Evaluates the SLOs whose monitors and time ranges are fully covered by the report.
+///
+/// Other SLOs are omitted because they may belong to a different customer.
 async fn judge(
     store: &Store,
     organisation: OrganisationId,
@@ -149,6 +157,7 @@ async fn judge(
         |member: &Member<'_>| reported.get(&member.monitor.id).is_some_and(|it| it.covers(member));
     let all: Vec<StoredObjective> =
         definitions::find(&mut store.read().await?, organisation, None).await?;
+
     let mut judged = Vec::new();
     for StoredObjective { spec, .. } in all {
         let mut members = spec.selection().members(known, period);
@@ -156,6 +165,7 @@ async fn judge(
         if members.is_empty() || !members.iter().all(is_reported) {
             continue;
         }
+
         let past = objectives::past(store, organisation, (&spec, &members), period, None).await?;
         let budget = Budget::of(&past.corrected, spec.target, period, period.end);
         if budget.time.known() == TimeDelta::ZERO
@@ -163,6 +173,7 @@ async fn judge(
         {
             continue;
         }
+
         judged.push(ReportObjective {
             name: spec.name,
             title: spec.title,
@@ -173,6 +184,7 @@ async fn judge(
             curve: budget.curve(&past.corrected, period),
         });
     }
+
     judged.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(judged)
 }

@@ -1,4 +1,4 @@
-//! A finished report, as the API returns it.
+//! The report data model, as returned by the API.
 
 use super::figures::{ReportFigures, ReportRegion, TimeByVerdict, seconds};
 use hyperverge_api_types::{CorrectedSpan, ErrorBudget, Timestamp as ApiTimestamp};
@@ -12,44 +12,46 @@ use std::collections::BTreeMap;
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-/// A report. A public one has no targets, causes and internal names.
+/// An availability report. Public reports omit targets, causes and internal names.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Report {
     pub(crate) title: String,
     pub(super) organisation: String,
-    /// In words, such as `March 2026`.
+    /// A human-readable description of the period, such as `March 2026`.
     pub(crate) period: String,
     pub(super) from: ApiTimestamp,
     pub(super) to: ApiTimestamp,
     pub(super) time_zone: String,
-    /// With more than 2,000 monitors, counts and durations of checks end some hours before now.
-    /// Null if they cover the whole period. Uptime, objectives and outages always do.
+    /// The cutoff for check counts and response times, or null if they cover the whole period.
+    /// Reports with more than 2,000 monitors omit the last few hours of checks. Uptime, SLOs and
+    /// outages always cover the whole period.
     pub(super) checks_until: Option<ApiTimestamp>,
-    /// Only the HTML page has it, so that the data of a past period stays the same.
+    /// Only shown in the HTML page, so that the data for a past period is reproducible.
     #[serde(skip)]
     pub(super) created_at: ApiTimestamp,
     pub(super) total: ReportFigures,
     pub(super) days: Vec<ReportDay>,
-    /// The objectives whose monitors are all in the report, judged over its period.
+    /// The SLOs whose monitors are all included in the report, evaluated over the reporting period.
     pub(super) objectives: Vec<ReportObjective>,
     pub(super) monitors: Vec<ReportMonitor>,
     pub(super) labels: Vec<ReportGroup>,
     pub(super) regions: Vec<ReportRegion>,
-    /// The oldest first, at most 50,000.
+    /// Up to 50,000 outages, oldest first.
     pub(super) outages: Vec<ReportOutage>,
-    /// The outages beyond that limit. The figures count them.
+    /// The number of outages omitted because `outages` is full. They are still included in the
+    /// statistics.
     pub(super) outages_left_out: usize,
     pub(super) corrections: Vec<ReportCorrection>,
 }
 
 impl Report {
-    /// The name of its file, without an extension.
+    /// Returns the report's file name, without an extension.
     pub fn file_stem(&self) -> String {
         format!("report-{}", self.days.first().map_or("", |first| &first.day))
     }
 }
 
-/// All monitors on one day of the report's time zone.
+/// Totals across all monitors for one day in the report's time zone.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportDay {
     #[schema(format = Date, example = "2026-03-12")]
@@ -57,21 +59,21 @@ pub(super) struct ReportDay {
     pub(super) time: TimeByVerdict,
 }
 
-/// An objective as it is today, judged over the period.
+/// An SLO, evaluated over the reporting period using its current definition.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportObjective {
     pub(super) name: String,
     pub(super) title: Option<String>,
-    /// A percentage.
+    /// The SLO's target, as a percentage.
     pub(super) target: f64,
     pub(super) latency: Option<String>,
     pub(super) count_maintenance: bool,
     pub(super) budget: ErrorBudget,
-    /// `budget.left` at evenly spaced moments of the period.
+    /// The remaining error budget (`budget.left`), sampled at even intervals over the period.
     pub(super) curve: Vec<Option<f64>>,
 }
 
-/// A monitor, with its last name, labels and target of the period.
+/// A monitor, with the name, labels and target that it last had during the period.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportMonitor {
     pub(super) id: Option<Uuid>,
@@ -82,13 +84,14 @@ pub(super) struct ReportMonitor {
     pub(super) deleted_at: Option<ApiTimestamp>,
     pub(super) figures: ReportFigures,
     pub(super) regions: Vec<ReportRegion>,
-    /// Its uptime on each of the report's `days`.
+    /// The monitor's uptime for each entry in the report's `days`.
     pub(super) days: Vec<Option<f64>>,
     #[serde(skip)]
     pub(super) day_times: Vec<TimeSpent>,
 }
 
-/// The monitors that had a label, while they had it.
+/// Statistics for the monitors with a given label value. Each monitor counts only for the time
+/// during which it had the label.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportGroup {
     pub(super) label: String,
@@ -96,22 +99,24 @@ pub(super) struct ReportGroup {
     pub(super) figures: ReportFigures,
 }
 
-/// An outage that touches the period.
+/// An outage that overlaps the reporting period.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportOutage {
     pub(super) monitor: String,
-    /// The place of its monitor in the report. A deleted monitor may have the same name.
+    /// Index into `Report::monitors`. The name alone is ambiguous, because a deleted monitor may
+    /// share it.
     #[serde(skip)]
     pub(super) place: usize,
     pub(super) started_at: ApiTimestamp,
-    /// Null while it goes on.
+    /// Null if the outage is ongoing.
     pub(super) ended_at: Option<ApiTimestamp>,
-    /// The part within the period that is neither maintenance nor excluded.
+    /// The duration of the outage within the period, minus maintenance and excluded time.
     pub(super) counted_seconds: f64,
     pub(super) seconds_to_acknowledge: Option<f64>,
-    /// Null if it goes on, or ended because the monitor was paused, deleted or without data.
+    /// Null if the outage is ongoing, or ended because the monitor was paused, was deleted or had
+    /// no data.
     pub(super) seconds_to_recover: Option<f64>,
-    /// A correction added it, and no check saw it.
+    /// Whether the outage was added by a correction rather than detected by checks.
     pub(super) added: bool,
     pub(super) cause: Option<String>,
     pub(super) incident: Option<Uuid>,
@@ -130,18 +135,21 @@ impl ReportOutage {
             seconds_to_acknowledge: outage.acknowledged_after_ms.map(seconds),
             seconds_to_recover: outage.recovered_after_ms.map(seconds),
             added: outage.is_added,
-            cause: outage.incident.and_then(|it| it.cause.as_deref()).map(|it| in_words(it).into()),
+            cause: outage
+                .incident
+                .and_then(|incident| incident.cause.as_deref())
+                .map(|cause| in_words(cause).into()),
             incident: outage.incident.map(|it| it.id).map(IncidentId::as_uuid),
         }
     }
 }
 
-/// A correction that touches the period.
+/// A correction that overlaps the reporting period.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ReportCorrection {
     #[serde(flatten)]
     pub(super) span: CorrectedSpan,
-    /// Those of its monitors that are in the report.
+    /// The corrected monitors that are included in the report.
     pub(super) monitors: Vec<String>,
     #[serde(skip)]
     pub(super) places: Vec<usize>,

@@ -1,9 +1,12 @@
-//! Prepares a report for a customer. It changes the data, so that no format can show more.
+//! Redacts a report for sharing with customers.
+//!
+//! Redaction is applied to the data itself, so that no output format can leak internal details.
 
 use super::model::Report;
 use std::collections::BTreeMap;
 
-/// Titles replace names. What has no title gets a number.
+/// Removes internal details, and replaces names with titles. Items without a title are numbered
+/// instead.
 pub(super) fn remove_internals(report: &mut Report) {
     let numbered = report
         .regions
@@ -15,6 +18,7 @@ pub(super) fn remove_internals(report: &mut Report) {
     for row in of_monitors.chain(&mut report.regions) {
         row.region = regions.get(&row.region).cloned().unwrap_or_default();
     }
+
     for (monitor, number) in report.monitors.iter_mut().zip(1..) {
         monitor.name = monitor.title.take().unwrap_or_else(|| format!("Service {number}"));
         (monitor.id, monitor.target, monitor.deleted_at) = (None, None, None);
@@ -23,6 +27,7 @@ pub(super) fn remove_internals(report: &mut Report) {
     for (objective, number) in report.objectives.iter_mut().zip(1..) {
         objective.name = objective.title.take().unwrap_or_else(|| format!("Objective {number}"));
     }
+
     let name = |place: &usize| report.monitors[*place].name.clone();
     for outage in &mut report.outages {
         (outage.monitor, outage.cause, outage.incident) = (name(&outage.place), None, None);

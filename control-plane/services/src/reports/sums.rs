@@ -1,4 +1,4 @@
-//! Adds monitors to the rows of a report.
+//! Aggregates monitors into the rows of a report.
 
 use super::ReportRequest;
 use super::figures::ReportRegion;
@@ -18,11 +18,11 @@ use std::ops::Range;
 
 const TITLE: &str = "Availability report";
 
-/// A report while monitors are added.
+/// Builds a report one monitor at a time.
 #[derive(Debug)]
 pub(super) struct Sums<'a> {
     request: &'a ReportRequest,
-    /// The labels whose values are groups.
+    /// The label keys to group monitors by.
     labels: Vec<&'a str>,
     total: Tally,
     days: Vec<(Range<Timestamp>, TimeSpent)>,
@@ -51,6 +51,7 @@ impl<'a> Sums<'a> {
             None if request.is_public => Vec::new(),
             None => group_labels(&values, REPORT_DEFAULT_GROUPS),
         };
+
         let days = request.calendar.days(&request.period).into_iter();
         Ok(Self {
             request,
@@ -75,18 +76,21 @@ impl<'a> Sums<'a> {
         {
             return;
         }
+
         tally(&mut self.total, monitor, &times);
         for label in &self.labels {
             for (value, times) in member.times_by_value(label) {
                 tally(self.groups.entry((label, value)).or_default(), monitor, &times);
             }
         }
+
         let mut regions: BTreeMap<String, Histogram> = BTreeMap::new();
         for checks in &monitor.checks {
             for all in [&mut regions, &mut self.regions] {
                 all.entry(checks.region.clone()).or_default().add(&checks.histogram);
             }
         }
+
         let timeline = monitor.past.corrected().within(&times);
         let days = self.days.iter_mut().map(|(day, sum)| {
             let time = timeline.spent(day.clone());
@@ -94,6 +98,7 @@ impl<'a> Sums<'a> {
             time
         });
         let day_times = Vec::from_iter(days);
+
         let row = ReportMonitor {
             id: Some(member.monitor.id.as_uuid()),
             name: member.identity().name.clone(),
@@ -110,13 +115,15 @@ impl<'a> Sums<'a> {
         self.monitors.push(row);
     }
 
-    /// Lists the outages and corrections of the monitor that is added next.
+    /// Records a monitor's outages and corrections. Must be called before the monitor's row is
+    /// pushed.
     fn add_events(&mut self, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
         let (place, name) = (self.monitors.len(), &monitor.member.identity().name);
         let found = outages(&monitor.past, &monitor.incidents, times);
         self.outage_count += found.len();
         let listed = found.iter().take(REPORT_OUTAGES - self.outages.len());
         self.outages.extend(listed.map(|outage| ReportOutage::new((place, name), outage)));
+
         for one in &monitor.past.corrections {
             if times.iter().any(|time| !overlap(time, &one.time).is_empty()) {
                 let new = || ReportCorrection {
@@ -131,7 +138,7 @@ impl<'a> Sums<'a> {
         }
     }
 
-    /// The report without its objectives.
+    /// Returns the finished report, leaving `objectives` for the caller to fill in.
     pub(super) fn finish(mut self, organisation: String, now: Timestamp) -> Report {
         let ReportRequest { period, calendar, title, .. } = self.request;
         self.outages.sort_by_key(|outage| outage.started_at);
@@ -144,6 +151,7 @@ impl<'a> Sums<'a> {
             value: value.into(),
             figures: (&tally).into(),
         };
+
         Report {
             title: title.clone().unwrap_or(TITLE.to_owned()),
             organisation,

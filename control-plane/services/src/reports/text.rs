@@ -1,4 +1,4 @@
-//! Figures for people.
+//! Formats report statistics for display.
 
 use super::figures::ReportFigures;
 use super::model::{Report, ReportObjective};
@@ -7,10 +7,11 @@ use hyperverge_control_core::time_text::{self, elapsed};
 
 const NEARLY_ALL: f64 = 0.99;
 const SMALLEST_SHARE: f64 = 0.000_01;
-/// Stands for a figure that does not exist.
+/// Placeholder for a missing value.
 pub(super) const NONE: &str = "–";
 
-/// Says how much of the period an objective's result rests on, unless that is nearly all of it.
+/// Describes how much of the period an SLO's result is based on. Returns `None` if coverage is
+/// nearly complete.
 pub(super) fn coverage(report: &Report, objective: &ReportObjective) -> Option<String> {
     let counted = objective.budget.good_seconds + objective.budget.bad_seconds;
     let period = (report.to.0 - report.from.0) as f64 / 1e3;
@@ -18,7 +19,7 @@ pub(super) fn coverage(report: &Report, objective: &ReportObjective) -> Option<S
     is_partial.then(|| format!("judged on {} of {}", duration(counted), duration(period)))
 }
 
-/// `99.9% up`, `99% within 300ms`.
+/// Formats an SLO's target, such as `99.9% up` or `99% within 300ms`.
 pub(super) fn promise(objective: &ReportObjective) -> String {
     let good = objective.latency.as_ref().map_or("up".to_owned(), |it| format!("within {it}"));
     let maintenance = if objective.count_maintenance { ", maintenance included" } else { "" };
@@ -29,7 +30,8 @@ pub(super) fn percent(share: Option<f64>) -> String {
     share.map_or("no data".to_owned(), |share| time_text::percent(share, 3))
 }
 
-/// A part of a row's time. Added times of several services mean little, so they are a share.
+/// Formats `seconds` as a duration for a single monitor. For several monitors, uses a percentage of
+/// the row's total time, because summed durations are hard to interpret.
 pub(super) fn amount(row: &ReportFigures, seconds: f64) -> String {
     match seconds / row.seconds() {
         _ if row.monitors <= 1 || seconds == 0.0 => duration(seconds),

@@ -1,4 +1,5 @@
-//! Reads a secret from AWS Secrets Manager, with the keys or the role of the configuration and no others.
+//! Reads secrets from AWS Secrets Manager, using only the explicitly configured credentials or
+//! role.
 
 use super::{Managers, SecretReadError, aws_role};
 use hyperverge_control_base::clock;
@@ -14,7 +15,7 @@ const HEADERS: [(&str, &str); 2] = [
     ("content-type", "application/x-amz-json-1.1"),
     ("x-amz-target", "secretsmanager.GetSecretValue"),
 ];
-/// How much of the type of an error is shown.
+/// Maximum number of characters of an AWS error code to include in a message.
 pub(super) const ERROR_CHARS: usize = 100;
 
 #[derive(Default, Deserialize)]
@@ -25,7 +26,7 @@ struct Answer {
     error: String,
 }
 
-/// The present version of the secret with this name or ARN.
+/// Reads the current version of a secret. `id` is the secret's name or ARN.
 pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, SecretReadError> {
     let settings = &managers.settings;
     let url = match settings.aws_url.as_str() {
@@ -37,6 +38,7 @@ pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, Secret
         true => configured_keys(settings),
         false => managers.role_keys.get_or_init(|| aws_role::assume(managers)).await.clone()?,
     };
+
     let body = json!({ "SecretId": id }).to_string().into_bytes();
     let signed = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
     let mut request = http::Request::post(url.as_str());
@@ -46,6 +48,7 @@ pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, Secret
     {
         request = request.header(name, value);
     }
+
     let response = managers.send(request.body(body)).await?;
     let answer: Answer = serde_json::from_slice(response.body()).unwrap_or_default();
     if !response.status().is_success() {

@@ -1,4 +1,5 @@
-//! Gets the keys of a role from AWS STS, for a token such as that of a service account on EKS.
+//! Exchanges a web identity token, such as an EKS service account token, for role credentials from
+//! AWS STS.
 
 use super::aws::{ERROR_CHARS, configured_keys};
 use super::{Managers, SecretReadError, file};
@@ -6,7 +7,8 @@ use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_protocol::redaction::excerpt;
 use url::form_urlencoded::Serializer;
 
-/// The token's file is read each time, because its issuer replaces it.
+/// Assumes the configured role. The token file is re-read on every call because its issuer rotates
+/// it.
 pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, SecretReadError> {
     let settings = &managers.settings;
     let token = file::read(settings.aws_web_identity_token_path.clone(), None).await;
@@ -15,6 +17,7 @@ pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, SecretReadEr
         "" => format!("https://sts.{}.amazonaws.com/", settings.aws_region),
         url => url.to_owned(),
     };
+
     let form = [
         ("Action", "AssumeRoleWithWebIdentity"),
         ("Version", "2011-06-15"),
@@ -25,6 +28,7 @@ pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, SecretReadEr
     let body = Serializer::new(String::new()).extend_pairs(form).finish().into_bytes();
     let request =
         http::Request::post(url).header("content-type", "application/x-www-form-urlencoded");
+
     let response = managers.send(request.body(body)).await?;
     let xml = String::from_utf8_lossy(response.body());
     let keys = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(|name| element(&xml, name));
@@ -39,7 +43,8 @@ pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, SecretReadEr
     Ok(AwsSigv4 { access_key_id, secret_access_key, session_token, ..configured_keys(settings) })
 }
 
-/// The text of an element. Keys and codes have no character that XML escapes.
+/// Returns the text of an XML element. No unescaping is needed, because credentials and error codes
+/// contain no special characters.
 fn element(xml: &str, name: &str) -> Option<String> {
     let (_, rest) = xml.split_once(&format!("<{name}>"))?;
     Some(rest.split_once('<')?.0.split_whitespace().collect())

@@ -1,6 +1,6 @@
-//! Reads values from secret managers, and passes changed secrets on to monitors and channels.
+//! Reads secrets from secret managers, and propagates changes to monitors and channels.
 //!
-//! `hyperverge_control_core::secrets::named` decides who may get a value.
+//! Access control for secret values is in `hyperverge_control_core::secrets::named`.
 
 mod aws;
 mod aws_role;
@@ -27,27 +27,32 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
 
-/// The value of each source, or why it has none.
+/// Maps each source to its secret value or an error message.
 pub type SourceValues = BTreeMap<SecretSource, Result<String, SecretReadError>>;
 
-/// Reads the managers of the operator's configuration.
+/// A client for the secret managers that the operator has configured.
 #[derive(Debug)]
 pub struct Managers {
     settings: SecretsSettings,
     connector: Result<Connector, SecretReadError>,
-    /// They last an hour, so make new managers for each round.
+    /// Cached AWS role credentials. They expire after an hour, so create a new client for each
+    /// refresh.
     role_keys: OnceCell<Result<AwsSigv4, SecretReadError>>,
 }
 
 impl Managers {
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Self {
         let connector = Connector::new(Vec::new(), &settings.egress, roots);
-        let connector = connector.map(|it| it.for_operators_server()).map_err(SecretReadError::io);
+        let connector = connector
+            .map(|connector| connector.for_operators_server())
+            .map_err(SecretReadError::io);
         Self { settings: settings.secrets.clone(), connector, role_keys: OnceCell::new() }
     }
 
-    /// Reads the values of an organisation's secrets. After a manager has given no answer in time,
-    /// it is not asked again, so that a manager that hangs costs the wait only once.
+    /// Fetches the values of an organisation's secrets.
+    ///
+    /// Once a manager times out, its remaining secrets are skipped, so that an unresponsive manager
+    /// costs only one timeout.
     pub async fn values(
         &self,
         organisation: OrganisationId,
@@ -67,6 +72,7 @@ impl Managers {
             }
             (source, answer.unwrap_or(Err(SecretReadError::Timeout)))
         };
+
         stream::iter(sources)
             .map(value)
             .buffer_unordered(crate::limits::SECRET_READS)
@@ -74,7 +80,11 @@ impl Managers {
             .await
     }
 
-    async fn value(&self, organisation: OrganisationId, source: &SecretSource) -> Result<String, SecretReadError> {
+    async fn value(
+        &self,
+        organisation: OrganisationId,
+        source: &SecretSource,
+    ) -> Result<String, SecretReadError> {
         let granted = self.settings.granted(organisation, source);
         if granted.is_empty() {
             return Err(SecretReadError::NotAllowed);
@@ -83,7 +93,10 @@ impl Managers {
         normal_value(&value).map_err(SecretReadError::InvalidValue)
     }
 
-    /// Reads any source. A file must be within one of the `granted` paths, also after its links.
+    /// Reads a secret from any manager.
+    ///
+    /// If `allowed_paths` is set, a file must be inside one of those paths after resolving
+    /// symlinks.
     async fn read(
         &self,
         source: &SecretSource,

@@ -1,4 +1,4 @@
-//! Gives a changed secret to the monitors and channels that use it.
+//! Propagates a changed secret to its *owners*: the monitors and channels that use it.
 
 use hyperverge_control_base::feasible;
 use hyperverge_control_base::keys::Keys;
@@ -10,7 +10,7 @@ use hyperverge_control_store::named_secrets::uses::{self, Owner};
 use hyperverge_control_store::{StoreError, Tx, channels, monitors};
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Why a change of a secret must not be committed.
+/// An error that prevents a secret update from being committed.
 #[derive(Debug, thiserror::Error)]
 pub enum RenewError {
     #[error(transparent)]
@@ -19,9 +19,12 @@ pub enum RenewError {
     Unfit { owner: Owner, problem: FieldProblem },
 }
 
-/// Checks a locked and updated secret against all that use it. After a new value, each of them gets
-/// a new revision, because that is how agents of every version learn of a change. After an error,
-/// nothing is written. Wake the planner after the commit.
+/// Validates an updated secret against every monitor and channel that uses it.
+///
+/// If the value changed, each owner gets a new revision, because agents of all versions detect
+/// changes by revision. Nothing is written if validation fails.
+///
+/// The caller must hold the secret's lock, and should wake the planner after committing.
 pub async fn renew_owners(
     tx: &mut Tx,
     keys: &Keys,
@@ -29,19 +32,24 @@ pub async fn renew_owners(
     has_new_value: bool,
 ) -> Result<(), RenewError> {
     let mut owners = uses::owners(tx, organisation, secret, i64::MAX).await?;
-    // Other changes lock monitors by id, and before channels.
+    // Use the same lock order as other transactions: monitors by ID, then channels.
     owners.sort_by_key(|owner| (owner.kind == "channel", owner.id));
+
     for owner in &owners {
         renew(tx, keys, organisation, owner, false).await?;
     }
-    for owner in owners.iter().filter(|_| has_new_value) {
-        renew(tx, keys, organisation, owner, true).await?;
+    if has_new_value {
+        for owner in &owners {
+            renew(tx, keys, organisation, owner, true).await?;
+        }
     }
     Ok(())
 }
 
-/// Leaves out an owner whose other secrets are lost with their key. It is renewed when somebody
-/// enters them again.
+/// Validates one owner, or stores its new revision if `should_write` is set.
+///
+/// Skips the owner if its other secrets can't be decrypted because their key was lost. It is
+/// updated when a user re-enters those secrets.
 async fn renew(
     tx: &mut Tx,
     keys: &Keys,
@@ -53,6 +61,7 @@ async fn renew(
         Some(problem) => Err(RenewError::Unfit { owner: owner.clone(), problem }),
         None => Ok(()),
     };
+
     let (monitor, channel) = match owner.kind.as_str() {
         "monitor" => {
             (monitors::lock(tx, organisation, MonitorId::from_uuid(owner.id)).await?, None)
@@ -63,6 +72,7 @@ async fn renew(
         Err(StoreError::Column { .. }) => return Ok(()),
         read => read?,
     };
+
     if let Some(monitor) = monitor
         && let Ok(spec) = monitor.whole_spec(keys, organisation)
     {
@@ -80,9 +90,11 @@ async fn renew(
             .await?);
         }
         return unfit(
-            fill_monitor(&spec, &secrets).map_or_else(|it| it, |it| feasible::key_problems(&it)),
+            fill_monitor(&spec, &secrets)
+                .map_or_else(|problems| problems, |resolved| feasible::key_problems(&resolved)),
         );
     }
+
     let Some(mut channel) = channel else { return Ok(()) };
     let Ok(config) = whole_config(keys, &channel) else { return Ok(()) };
     match fill_channel(&config, &secrets) {

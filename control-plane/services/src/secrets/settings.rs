@@ -1,4 +1,4 @@
-//! Reads the configuration, with the secret settings that come from managers.
+//! Loads the configuration, resolving settings that refer to a secret manager.
 
 use super::{Managers, SecretReadError};
 use crate::limits::SECRET_READ;
@@ -10,13 +10,13 @@ use std::sync::Arc;
 /// Reads the configuration. See [`Source::read`].
 pub fn read_settings(source: &Source) -> Result<Loaded, LoadError> {
     source.read(&|settings, source| {
-        // Callers with and without a runtime read the configuration.
+        // Use a separate thread, because the caller may or may not be inside a Tokio runtime.
         let read = std::thread::scope(|scope| scope.spawn(|| value(settings, source)).join());
         Ok(read.unwrap_or(Err(SecretReadError::ThreadPanicked))?)
     })
 }
 
-/// Reads the settings of a command, and fails if they have a problem.
+/// Loads the settings for a CLI command, returning an error if they are invalid.
 pub fn load_settings(args: &SettingsArgs) -> anyhow::Result<Settings> {
     Ok(read_settings(&args.source()?)?.into_result()?.0)
 }
@@ -28,7 +28,7 @@ fn value(settings: &Settings, source: &SecretSource) -> Result<String, SecretRea
     let runtime = runtime.map_err(SecretReadError::io)?;
     let read = runtime
         .block_on(async { tokio::time::timeout(SECRET_READ, managers.read(source, None)).await });
-    // A lookup that hangs must not hold up the caller.
+    // Shut down without waiting, so that a hung lookup can't block the caller.
     runtime.shutdown_background();
     read.map_err(|_| SecretReadError::Timeout)?
 }

@@ -1,4 +1,4 @@
-//! Reads a secret from the key-value engine of Vault or OpenBao, version 1 or 2.
+//! Reads secrets from the Vault or OpenBao key-value engine (version 1 or 2).
 
 use super::{Managers, SecretReadError, file};
 use http::StatusCode;
@@ -12,7 +12,7 @@ struct Answer {
     data: Map<String, Value>,
 }
 
-/// The fields at `path`, as a JSON object.
+/// Reads the secret at `path` and returns its fields as a JSON object.
 pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, SecretReadError> {
     let settings = &managers.settings;
     let token = match settings.vault_token_path.as_str() {
@@ -23,19 +23,22 @@ pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, Secr
     };
     let path: Vec<String> = path.split('/').map(in_url).collect();
     let url = format!("{}/v1/{}", settings.vault_url.trim_end_matches('/'), path.join("/"));
+
     let get = |url: &str| {
         let request = http::Request::get(url).header("x-vault-token", token.trim());
-        // A proxy of Vault may require this header.
+        // Vault proxies may require this header.
         let mut request = request.header("x-vault-request", "true");
         if !settings.vault_namespace.is_empty() {
             request = request.header("x-vault-namespace", &settings.vault_namespace);
         }
         managers.send(request.body(Vec::new()))
     };
+
     let mut response = get(&url).await?;
     if let Some(active) = active_server(&url, &response) {
         response = get(active.as_str()).await?;
     }
+
     let advice = match response.status() {
         StatusCode::OK => return fields(response.body()),
         StatusCode::TEMPORARY_REDIRECT => {
@@ -54,10 +57,14 @@ pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, Secr
     Err(SecretReadError::VaultStatus { status: response.status(), advice })
 }
 
-/// Where a standby sends its clients. The token never goes from TLS to plain HTTP.
+/// Returns the active server's URL if a standby server responded with a redirect.
+///
+/// Redirects from HTTPS to HTTP are ignored, because they would expose the token.
 fn active_server(asked: &str, response: &http::Response<Vec<u8>>) -> Option<Url> {
-    let is_redirect = response.status() == StatusCode::TEMPORARY_REDIRECT;
-    let location = response.headers().get(http::header::LOCATION).filter(|_| is_redirect)?;
+    if response.status() != StatusCode::TEMPORARY_REDIRECT {
+        return None;
+    }
+    let location = response.headers().get(http::header::LOCATION)?;
     let asked = Url::parse(asked).ok()?;
     let active = asked.join(location.to_str().ok()?).ok()?;
     (active.scheme() == "https" || asked.scheme() == "http").then_some(active)

@@ -1,6 +1,7 @@
-//! The spans of a stored check: its phases, its ingest, and the changes of its incident.
+//! Builds the spans for a stored check: its phases, its ingestion and any incident changes.
 //!
-//! They need the names of monitor and region. So they are made in rounds, outside of ingest.
+//! The spans include monitor and region names, which need a database lookup, so they are built in
+//! batches outside the ingest path.
 
 use super::span::Span;
 use super::{Exporter, IncidentEvent};
@@ -30,7 +31,7 @@ pub(super) struct TracedCheck {
     pub(super) context: TraceContext,
     pub(super) origin: Origin,
     pub(super) row: NewResult,
-    /// The transaction that stored it.
+    /// Start and end time of the transaction that stored the check.
     pub(super) ingest: Range<SystemTime>,
     pub(super) events: Vec<IncidentEvent>,
 }
@@ -39,7 +40,7 @@ pub(super) struct TracedCheck {
 pub(super) struct WaitingChecks(Mutex<Vec<TracedCheck>>);
 
 impl WaitingChecks {
-    /// Drops the check if too many wait.
+    /// Queues a check for export, or drops it if the queue is full.
     pub(super) fn push(&self, check: TracedCheck) {
         let limit = if check.events.is_empty() { SPAN_CHECKS } else { 2 * SPAN_CHECKS };
         let mut waiting = self.lock();
@@ -54,17 +55,20 @@ impl WaitingChecks {
 }
 
 impl Exporter {
-    /// Queues the spans of the waiting checks.
+    /// Builds the spans for all pending checks and queues them for export.
     pub async fn export_checks(&self, store: &Store) {
         let mut checks = std::mem::take(&mut *self.checks.lock());
         if checks.is_empty() {
             return;
         }
+
         let names = names(store, &checks).await.unwrap_or_else(|error| {
             debug!(%error, "spans lack the names of monitors and regions");
             Names::new()
         });
-        // A full queue drops the last ones.
+
+        // Export checks with incident events first, because later spans are dropped if the queue
+        // fills up.
         checks.sort_by_key(|check| check.events.is_empty());
         for check in checks {
             check.export_root(self, &names);
@@ -79,6 +83,7 @@ async fn names(store: &Store, checks: &[TracedCheck]) -> Result<Names, StoreErro
     for check in checks {
         monitors.entry(check.origin.organisation_id).or_default().push(check.row.monitor_id);
     }
+
     let (mut tx, mut names) = (store.read().await?, Names::new());
     for (organisation_id, ids) in monitors {
         names.extend(spans::names(&mut tx, organisation_id, ids).await?);
@@ -105,7 +110,8 @@ impl TracedCheck {
             .end(exporter, time(row.ended_us));
     }
 
-    /// Results have only the durations of phases, so each begins where the last one ended.
+    /// Exports one span per phase. Results only store durations, so the phases are laid out back to
+    /// back.
     fn export_phases(&self, exporter: &Exporter) {
         let mut at_us = self.row.started_us;
         for (name, duration_us) in PHASES.into_iter().zip(self.row.phases_us()) {

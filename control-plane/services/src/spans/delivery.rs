@@ -1,5 +1,7 @@
-//! The span of an attempt to notify. It continues the trace of the check that changed the incident,
-//! which the database keeps for other processes and later runs.
+//! Spans for notification delivery attempts.
+//!
+//! A delivery continues the trace of the check that changed the incident. The trace context is
+//! stored in the database, so that it is available to other replicas and after a restart.
 
 use super::Exporter;
 use super::span::{Span, parse_context, random_context};
@@ -15,12 +17,13 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct DeliveryTrace {
     pub(crate) context: TraceContext,
-    /// `None` if no check has changed the incident, as for a job or an offline agent.
+    /// `None` if the incident change wasn't caused by a check, as with heartbeat monitors and
+    /// offline agents.
     parent: Option<TraceContext>,
 }
 
 impl DeliveryTrace {
-    /// `None` if attempts are not exported.
+    /// Loads the trace context for a delivery. Returns `None` if delivery spans are not exported.
     pub(crate) async fn read(
         tx: &mut Tx,
         exporter: Option<&Exporter>,
@@ -29,6 +32,7 @@ impl DeliveryTrace {
         if !exporter.is_some_and(Exporter::samples_incidents) {
             return Ok(None);
         }
+
         let notice = &delivery.notice;
         let event = EventKey { incident_id: notice.incident_id, number: notice.event_number };
         let stored = spans::traceparent(tx, delivery.organisation_id, event).await?;
@@ -36,7 +40,7 @@ impl DeliveryTrace {
         Ok(Some(Self { context: random_context(parent), parent }))
     }
 
-    /// `error` is the word for an attempt that was not accepted.
+    /// Ends and exports the span. `error` is the error type if the delivery was not accepted.
     pub(crate) fn end(
         self,
         exporter: &Exporter,

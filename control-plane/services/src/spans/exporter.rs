@@ -1,5 +1,7 @@
-//! Reads the `OTEL_*` variables, samples traces, and queues spans. The SDK's own thread sends them,
-//! and a full queue drops them, so no work waits for the collector.
+//! Configures the span exporter from `OTEL_*` variables, samples traces and queues spans.
+//!
+//! The SDK sends spans from a background thread and drops them when its queue is full, so a slow
+//! collector never blocks the caller.
 
 use super::check::WaitingChecks;
 use crate::limits::{SPAN_EXPORT, SPAN_FLUSH, SPAN_QUEUE};
@@ -17,7 +19,7 @@ use opentelemetry_sdk::trace::{
 };
 use std::time::Duration;
 
-/// Why nothing is exported. It never quotes a variable, which may hold a key.
+/// An invalid `OTEL_*` variable. Messages never include the value, which may contain an API key.
 #[derive(Debug, thiserror::Error)]
 pub enum VariableError {
     #[error("OTEL_EXPORTER_OTLP_PROTOCOL must be http/protobuf")]
@@ -42,7 +44,8 @@ pub struct Exporter {
 }
 
 impl Exporter {
-    /// `None` unless the variables name a collector. `run` identifies this process.
+    /// Creates an exporter, or returns `None` if no collector is configured. `instance_id`
+    /// identifies this process.
     pub fn from_environment(
         client: impl HttpClient + 'static,
         run: ProcessId,
@@ -55,6 +58,7 @@ impl Exporter {
         if otlp_word("PROTOCOL").is_some_and(|it| it != "http/protobuf") {
             return Err(VariableError::Protocol);
         }
+
         let sampler = sampler()?;
         let otlp = SpanExporter::builder().with_http().with_http_client(client).build();
         let mut batches = BatchConfigBuilder::default();
@@ -73,9 +77,10 @@ impl Exporter {
         result.decision == SamplingDecision::RecordAndSample
     }
 
-    /// Incidents are rare and matter most, so every ratio above 0 keeps them all.
+    /// Returns `true` if incident traces are exported. They are rare and important, so any non-zero
+    /// sampling ratio keeps all of them.
     pub(super) fn samples_incidents(&self) -> bool {
-        // No id is lower, so only the ratio 0 drops this one.
+        // The lowest possible trace ID is sampled at every ratio except 0.
         self.samples([0; 16], None)
     }
 
@@ -83,7 +88,7 @@ impl Exporter {
         self.processor.on_end(span);
     }
 
-    /// Sends the waiting spans. Blocks for at most [`SPAN_FLUSH`].
+    /// Flushes queued spans, blocking for at most [`SPAN_FLUSH`].
     pub fn shut_down(&self) {
         if self.processor.shutdown_with_timeout(SPAN_FLUSH).is_err() {
             warn!("the last spans were not exported");
@@ -91,13 +96,14 @@ impl Exporter {
     }
 }
 
-/// How long the collector has to answer.
+/// Returns the timeout for requests to the collector.
 pub fn export_timeout() -> Duration {
     let ms = otlp_word("TIMEOUT").and_then(|ms| ms.parse().ok());
     ms.filter(|ms| *ms > 0).map_or(SPAN_EXPORT, Duration::from_millis)
 }
 
-/// The SDK would silently export everything after a typing error.
+/// Parses the sampler configuration strictly, because the SDK would silently export everything
+/// after a typo.
 fn sampler() -> Result<Sampler, VariableError> {
     let name = word("OTEL_TRACES_SAMPLER").unwrap_or_else(|| "parentbased_always_on".to_owned());
     let of_roots = name.strip_prefix("parentbased_");
@@ -114,7 +120,7 @@ fn sampler() -> Result<Sampler, VariableError> {
     Ok(if of_roots.is_some() { Sampler::ParentBased(Box::new(sampler)) } else { sampler })
 }
 
-/// The variables override what the program says of itself.
+/// Builds the resource attributes. Environment variables override the built-in defaults.
 fn resource(run: ProcessId) -> Resource {
     let name = std::env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
     Resource::builder()
@@ -126,7 +132,7 @@ fn resource(run: ProcessId) -> Resource {
         .build()
 }
 
-/// The variable for traces, or else the one for all signals.
+/// Reads a trace-specific OTLP variable, falling back to the generic variable.
 fn otlp_word(name: &str) -> Option<String> {
     word(&format!("OTEL_EXPORTER_OTLP_TRACES_{name}"))
         .or_else(|| word(&format!("OTEL_EXPORTER_OTLP_{name}")))

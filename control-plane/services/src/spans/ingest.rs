@@ -1,4 +1,5 @@
-//! Chooses the checks of one transaction to export: sampled ones, and those that changed an incident.
+//! Selects the checks to export from an ingest transaction: sampled checks, and checks that changed
+//! an incident.
 
 use super::Exporter;
 use super::check::TracedCheck;
@@ -15,7 +16,7 @@ use hyperverge_protocol::trace_context::{TraceContext, TraceSeed};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A change of a monitor's incident.
+/// A change to a monitor's incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IncidentEvent {
     monitor_id: MonitorId,
@@ -26,8 +27,9 @@ pub struct IncidentEvent {
 }
 
 impl IncidentEvent {
-    pub fn new((key, new): (EventKey, &NewChange)) -> Option<Self> {
-        let (monitor_id, change) = (new.subject.id.parse().ok()?, &new.change);
+    pub fn new((key, new_change): (EventKey, &NewChange)) -> Option<Self> {
+        let monitor_id = new_change.subject.id.parse().ok()?;
+        let change = &new_change.change;
         Some(Self {
             monitor_id,
             key,
@@ -37,18 +39,19 @@ impl IncidentEvent {
         })
     }
 
-    /// Its span in the trace of `check`.
+    /// Derives the context of this event's span within the check's trace.
     pub(super) fn context(&self, check: TraceContext) -> TraceContext {
         check.child(self.key.incident_id.as_bytes()).child(&self.key.number.to_be_bytes())
     }
 }
 
-/// The results that a transaction has stored. It keeps none if nothing is exported.
+/// The results stored by one transaction, retained for trace export. Stays empty if export is
+/// disabled.
 #[derive(Debug, Default)]
 pub struct StoredChecks {
     is_exported: bool,
     batches: Vec<(Origin, Vec<NewResult>)>,
-    /// By the trace id of the check that caused them.
+    /// Incident events, keyed by the trace ID of the check that caused them.
     events: BTreeMap<[u8; 16], Vec<IncidentEvent>>,
 }
 
@@ -63,8 +66,10 @@ impl StoredChecks {
         }
     }
 
-    /// Stores with each event the trace of its cause: the monitor's last failure in this
-    /// transaction, or the last success if the event is a recovery.
+    /// Links each event to the trace of the check that caused it, and stores the link.
+    ///
+    /// The cause is the monitor's latest failure in this transaction, or its latest success if the
+    /// event is a recovery.
     pub async fn connect(
         &mut self,
         tx: &mut Tx,
@@ -73,12 +78,14 @@ impl StoredChecks {
         if events.is_empty() {
             return Ok(());
         }
+
         let mut by_monitor: BTreeMap<MonitorId, Vec<_>> = BTreeMap::new();
         for (origin, rows) in &self.batches {
             for row in rows {
                 by_monitor.entry(row.monitor_id).or_default().push((origin, row));
             }
         }
+
         let mut by_organisation: BTreeMap<OrganisationId, Vec<_>> = BTreeMap::new();
         for event in events {
             let is_recovery = matches!(event.kind, EventKind::Resolved | EventKind::Narrowed);
@@ -94,13 +101,15 @@ impl StoredChecks {
                 .or_default()
                 .push((event.key, traceparent));
         }
+
         for (organisation_id, events) in by_organisation {
             spans::set_traceparents(tx, organisation_id, &events).await?;
         }
         Ok(())
     }
 
-    /// Call this after the commit. The transaction `took` this long.
+    /// Queues the selected checks for export. Call this after committing, with the transaction's
+    /// duration.
     pub fn export(mut self, exporter: Option<&Exporter>, took: Duration) {
         let Some(exporter) = exporter else { return };
         let now = clock::wall();
@@ -111,6 +120,7 @@ impl StoredChecks {
                 if events.is_empty() && !exporter.samples(context.trace_id, None) {
                     continue;
                 }
+
                 for event in &events {
                     info!(
                         trace_id = context.trace_id_hex(), monitor = %row.monitor_id,
@@ -118,6 +128,7 @@ impl StoredChecks {
                         "a check changed an incident"
                     );
                 }
+
                 let row = NewResult { message: None, sample: None, details: None, ..row };
                 let (origin, ingest) = (origin.clone(), now - took..now);
                 exporter.checks.push(TracedCheck { context, origin, row, ingest, events });
@@ -126,7 +137,8 @@ impl StoredChecks {
     }
 }
 
-/// The span that the agent has named to the target. A check without the header gets one too.
+/// Derives the trace context that the agent sent to the target. Checks that sent no `traceparent`
+/// header also get a context.
 fn context(origin: &Origin, row: &NewResult) -> TraceContext {
     let seed = row.details.as_deref().and_then(TraceSeed::from_details).unwrap_or_else(|| {
         TraceSeed::new(

@@ -1,18 +1,19 @@
-//! OpenTelemetry spans. The modules named `trace` and `traces` are about routes instead.
+//! OpenTelemetry span export. Unrelated to the `trace` and `traces` modules, which handle
+//! traceroutes.
 //!
-//! | file | has |
+//! | Module | Contents |
 //! |---|---|
-//! | `exporter` | the `OTEL_*` variables, sampling, and the queue to the collector |
-//! | `span` | a span under way |
-//! | `request` | the span of an API request |
-//! | `ingest` | which stored checks are exported, and which of them changed an incident |
-//! | `check` | the spans of such a check |
-//! | `delivery` | the span of an attempt to notify |
+//! | `exporter` | `OTEL_*` variables, sampling, and the export queue |
+//! | `span` | In-progress spans |
+//! | `request` | Spans for API requests |
+//! | `ingest` | Selects checks to export, and tracks which of them changed an incident |
+//! | `check` | Spans for exported checks |
+//! | `delivery` | Spans for notification delivery attempts |
 //!
-//! Spans of checks have derived ids and lie in the past, so they bypass the SDK's tracer.
+//! Check spans bypass the SDK's tracer, because they have derived IDs and past timestamps.
 //!
-//! An attribute is an id, a name, a number or a fixed word. URLs, headers, messages and recipients
-//! may hold secrets, and never go into a span.
+//! Attributes are limited to IDs, names, numbers and fixed strings. URLs, headers, messages and
+//! recipients may contain secrets, so they are never recorded.
 
 mod check;
 mod delivery;

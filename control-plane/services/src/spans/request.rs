@@ -1,4 +1,5 @@
-//! The span of an API request. It names the route's pattern, because a path may hold a token.
+//! Spans for API requests. They record the route pattern rather than the path, which may contain a
+//! token.
 
 use super::Exporter;
 use super::span::{Span, parse_context, random_context};
@@ -17,7 +18,7 @@ pub struct RequestSpan<'a> {
 }
 
 impl<'a> RequestSpan<'a> {
-    /// `None` if the request is not sampled and names no trace of its caller.
+    /// Starts a span. Returns `None` if the request is not sampled and has no `traceparent` header.
     pub fn start(exporter: Option<&'a Exporter>, headers: &HeaderMap) -> Option<Self> {
         let header = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());
         let (parent, caller) = header.and_then(parse_context).unzip();

@@ -1,4 +1,4 @@
-//! A span under way, and the contexts that connect spans.
+//! A span builder, and helpers for trace contexts.
 
 use super::Exporter;
 use hyperverge_control_base::clock;
@@ -66,7 +66,7 @@ impl Span {
         self
     }
 
-    /// Marks the span as failed, if there is a word for its error.
+    /// Marks the span as failed if `error_type` is `Some`.
     pub(super) fn error(mut self, word: Option<&str>) -> Self {
         if word.is_some() {
             self.0.status = Status::error("");
@@ -80,13 +80,14 @@ impl Span {
     }
 }
 
-/// A new span below `parent`, or in a new trace.
+/// Generates a context for a child of `parent`, or for a new trace if `parent` is `None`.
 pub(super) fn random_context(parent: Option<TraceContext>) -> TraceContext {
     let trace_id = parent.map_or_else(clock::random_bytes, |parent| parent.trace_id);
     TraceContext { trace_id, span_id: clock::random_bytes() }
 }
 
-/// Reads a `traceparent`. The second part has its flags, for the sampler.
+/// Parses a `traceparent` header. The returned `Context` carries the trace flags that the sampler
+/// needs.
 pub(super) fn parse_context(traceparent: &str) -> Option<(TraceContext, Context)> {
     let headers = HashMap::from([(TRACEPARENT.to_owned(), traceparent.to_owned())]);
     let whole = TraceContextPropagator::new().extract(&headers);

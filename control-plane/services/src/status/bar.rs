@@ -1,4 +1,4 @@
-//! The bar of a part's days.
+//! Renders a component's daily uptime bar.
 
 use super::html::percent;
 use super::post_marks;
@@ -6,13 +6,13 @@ use hyperverge_control_core::status_page::{DAYS, Day, PartStanding, Standing};
 use hyperverge_protocol::date::utc;
 use maud::{Markup, html};
 
-/// The width of a day with its gap, and its height, in the units of the image.
+/// Width of one day including its gap, in SVG units.
 pub(super) const DAY_WIDTH: usize = 10;
 const HEIGHT: f64 = 44.0;
-/// The share of the height that the shortest outage takes, so that it stays visible.
+/// Minimum height of an outage as a fraction of the bar, so that short outages stay visible.
 const LEAST: f64 = 0.35;
 
-/// A stencil with a rounded hole for each day. It lies over the colours of every bar.
+/// Defines the mask drawn over every bar, with a rounded hole for each day.
 pub(super) fn grid() -> Markup {
     let hole = |day: i64| format!("M{} 2q0-2 2-2h4q2 0 2 2v40q0 2-2 2h-4q-2 0-2-2z", day * 10 + 1);
     let holes: String = (0..DAYS).map(hole).collect();
@@ -23,7 +23,7 @@ pub(super) fn grid() -> Markup {
     }
 }
 
-/// A narrow screen shows the later half.
+/// Renders a component's uptime bar. Narrow screens show only the most recent half.
 pub(super) fn days(standing: &Standing, part: &PartStanding) -> Markup {
     let Some(uptime) = part.uptime.map(percent) else { return Markup::default() };
     let placed: Vec<_> = part.days.iter().enumerate().collect();

@@ -1,5 +1,5 @@
-//! Caches rendered pages in memory. Each is rendered at most once in [`STATUS_PAGE_AGE`], however
-//! many visitors it has.
+//! An in-memory cache of rendered status pages. Each page is rendered at most once per
+//! [`STATUS_PAGE_AGE`], regardless of traffic.
 
 use super::own_host::Hosts;
 use super::response_times::KeptTimes;
@@ -20,15 +20,15 @@ use std::io::Write;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Instant;
 
-/// A rendered page.
+/// A status page, rendered in every format.
 #[derive(Debug)]
 pub struct Made {
     pub id: StatusPageId,
     pub page: StatusPage,
     pub policy: PagePolicy,
-    /// Changes whenever the content does.
+    /// The HTTP `ETag`, derived from the page's content.
     pub tag: String,
-    /// In the order of [`Form::ALL`], each plain and compressed.
+    /// The uncompressed and gzipped body for each format, in the order of [`PageFormat::ALL`].
     forms: Vec<(Bytes, Bytes)>,
     times: KeptTimes,
 }
@@ -59,9 +59,10 @@ impl Made {
         }
     }
 
-    pub fn form(&self, form: Form) -> (Bytes, Bytes) {
-        let place = Form::ALL.iter().position(|(one, _, _)| *one == form).unwrap_or(0);
-        self.forms[place].clone()
+    pub fn form(&self, format: Form) -> (Bytes, Bytes) {
+        let index =
+            Form::ALL.iter().position(|(candidate, _, _)| *candidate == format).unwrap_or(0);
+        self.forms[index].clone()
     }
 }
 
@@ -72,7 +73,7 @@ fn packed(text: &str) -> Bytes {
     encoder.finish().unwrap_or_default().into()
 }
 
-/// One page, and a lock for rendering it.
+/// A cached page, with a lock that prevents concurrent rendering.
 #[derive(Debug, Default)]
 struct CacheEntry {
     made: Mutex<Option<(Option<Arc<Made>>, Instant)>>,
@@ -85,7 +86,7 @@ impl CacheEntry {
     }
 }
 
-/// The pages of this process.
+/// A per-process cache of rendered status pages.
 #[derive(Debug, Default)]
 pub struct PageCache {
     pages: Mutex<HashMap<String, Arc<CacheEntry>>>,
@@ -93,8 +94,9 @@ pub struct PageCache {
 }
 
 impl PageCache {
-    /// The page that has or had this name, if it is published. Returns the last version if the
-    /// database is not available.
+    /// Returns the published page with this current or former name.
+    ///
+    /// Falls back to the cached version if the database is unavailable.
     pub async fn get(
         &self,
         store: &Store,
@@ -107,7 +109,9 @@ impl PageCache {
         if let Some((made, _)) = last.clone().filter(|(_, at)| is_fresh(*at)) {
             return Ok(made);
         }
-        // If there is an older version, a visitor gets that instead of waiting.
+
+        // If another task is already rendering the page, serve the stale version instead of
+        // waiting.
         let _making = match last {
             Some((made, _)) => match entry.making.try_lock() {
                 Ok(making) => making,
@@ -118,6 +122,7 @@ impl PageCache {
         if let Some((made, _)) = entry.last().filter(|(_, at)| is_fresh(*at)) {
             return Ok(made);
         }
+
         let made = match make(store, server, name, entry.last().and_then(|(made, _)| made)).await {
             Ok(made) => made,
             Err(error) => match entry.last() {
@@ -128,18 +133,20 @@ impl PageCache {
                 None => return Err(error),
             },
         };
+
         *entry.made.lock().unwrap_or_else(PoisonError::into_inner) =
             Some((made.clone(), clock::monotonic()));
         Ok(made)
     }
 
-    /// Renders every published page, so that it is available while the database is not.
+    /// Pre-renders every published page, so that pages stay available during a database outage.
     pub async fn refresh(&self, store: &Store, server: &ServerSettings) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
         let pages = status_pages::hosts(&mut tx).await?;
         let hosts = Hosts { pages, organisations: organisations::ids(&mut tx).await?.len() };
         let names = status_pages::published(&mut tx).await?;
         drop(tx);
+
         *self.hosts.write().unwrap_or_else(PoisonError::into_inner) = hosts;
         for name in names.into_iter().take(STATUS_PAGES_KEPT) {
             self.get(store, server, &name).await?;
@@ -147,8 +154,8 @@ impl PageCache {
         Ok(())
     }
 
-    /// Marks every page as too old, so that the next visitor gets a new version. Other processes
-    /// render theirs when their age ends.
+    /// Marks every page as stale, so that the next request re-renders it. Other replicas catch up
+    /// when their own cache entries expire.
     pub fn outdate(&self) {
         let all = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
         for entry in all.values() {
@@ -166,7 +173,7 @@ impl PageCache {
     fn entry(&self, name: &str) -> Arc<CacheEntry> {
         let mut all = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
         if all.len() >= STATUS_PAGES_KEPT && !all.contains_key(name) {
-            // Remove names without a page first.
+            // Make room by evicting entries for names that have no page.
             all.retain(|_, entry| matches!(entry.last(), Some((Some(_), _))));
         }
         all.entry(name.to_owned()).or_default().clone()
@@ -182,6 +189,7 @@ async fn make(
     let found = tokio::time::timeout(STATUS_PAGE_MAKING, facts::standing_of(store, name)).await;
     let found = found.map_err(|_| StoreError::NoServer("no answer in time".to_owned()))??;
     let Some((organisation, stored, standing)) = found else { return Ok(None) };
+
     let times = match last.filter(|last| last.times.fit(&stored)) {
         Some(last) => last.times.clone(),
         None => KeptTimes::read(store, organisation, &stored).await,

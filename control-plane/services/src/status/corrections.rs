@@ -1,4 +1,4 @@
-//! The corrections of a part's uptime, with the figure that was measured.
+//! Renders a component's uptime corrections, alongside its measured uptime.
 
 use super::html::{moment, percent};
 use hyperverge_control_core::status_page::PartStanding;

@@ -1,4 +1,4 @@
-//! Reads the data of a status page from the database.
+//! Loads the data for a status page from the database.
 
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
@@ -15,7 +15,8 @@ use std::collections::BTreeSet;
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 const HALF_HOUR_MS: TimeDelta = TimeDelta::from_mins(30);
 
-/// The published page that has or had this name, with its organisation and its present state.
+/// Loads the published page with this current or former name, along with its organisation ID and
+/// status.
 pub(super) async fn standing_of(
     store: &Store,
     name: &str,
@@ -28,7 +29,8 @@ pub(super) async fn standing_of(
     Ok(Some((organisation, stored, standing)))
 }
 
-/// The response times of the first monitor of each part. No name of a region leaves this function.
+/// Loads response times for the first monitor of each component. Internal region names are replaced
+/// with their public labels.
 pub(super) async fn response_times(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -40,6 +42,7 @@ pub(super) async fn response_times(
     let ids = monitors::ids_of(tx, organisation, names).await?;
     let all = series::of_monitors(tx, organisation, ids.values().copied().collect()).await?;
     let from = tx.now().await?.floor(HALF_HOUR_MS) + HALF_HOUR_MS - DAY_MS;
+
     let mut found = ResponseTimes::new();
     for (part, monitor) in firsts {
         for public in &page.response_times {
@@ -59,7 +62,7 @@ pub(super) async fn response_times(
     Ok(found)
 }
 
-/// The present state of a page. The posts come from the stored page, if there is one.
+/// Loads a page's current status. Posts are only included if `page_id` refers to a saved page.
 pub(super) async fn now(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -71,6 +74,7 @@ pub(super) async fn now(
     let mut ids = monitors::ids_of(tx, organisation, names.clone()).await?;
     names.retain(|name| !ids.contains_key(name));
     ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
+
     let all: Vec<MonitorId> = ids.values().copied().collect();
     let verdicts = states::shown_verdicts(tx, organisation, &all).await?;
     let mut pasts =
@@ -82,6 +86,7 @@ pub(super) async fn now(
     let failing = Vec::from_iter(failing.collect::<BTreeSet<MonitorId>>());
     let watched = states::watched(tx, organisation, &failing).await?;
     let specs = monitors::newest_specs(tx, organisation, all).await?;
+
     let facts = ids.into_iter().map(|(name, id)| {
         let state = verdicts.get(&id);
         let verdict = state.map_or(Verdict::Unknown, |state| state.verdict);
@@ -100,6 +105,7 @@ pub(super) async fn now(
         (name, facts)
     });
     let facts = facts.collect();
+
     let posts = match stored {
         Some(id) => status_pages::posts(tx, organisation, id, range.start).await?,
         None => Vec::new(),

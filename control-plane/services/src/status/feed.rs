@@ -1,4 +1,4 @@
-//! The page for programs: JSON, Atom, and badges.
+//! Renders status pages as JSON, Atom feeds and badges.
 
 use super::html::rfc3339;
 use hyperverge_api_types::CorrectedSpan;
@@ -45,7 +45,7 @@ fn region(times: &RegionTimes) -> Value {
     json!({ "label": times.label, "median_ms": ms(times.median()), "half_hours_ms": half_hours })
 }
 
-/// An update for programs, without its time.
+/// Converts an update to JSON, omitting its timestamp.
 pub(crate) fn update(update: &Update) -> Value {
     let mut shown = json!({ "state": update.state, "text": update.text });
     if update.cancelled {
@@ -54,7 +54,7 @@ pub(crate) fn update(update: &Update) -> Value {
     shown
 }
 
-/// A post in the JSON for programs.
+/// Converts a post and its updates to JSON.
 pub(crate) fn post(post: &Post, now: Timestamp) -> Value {
     let updates = post.updates.iter().map(|one| {
         let mut shown = update(one);
@@ -72,12 +72,13 @@ pub(crate) fn post(post: &Post, now: Timestamp) -> Value {
     })
 }
 
-/// Posts as entries, the one that changed last first.
+/// Renders an Atom feed with one entry per post, most recently updated first.
 pub(super) fn atom(url: &str, standing: &Standing) -> String {
     let mut posts: Vec<&Post> =
         [&standing.under_way, &standing.planned, &standing.past].into_iter().flatten().collect();
     posts.sort_by_key(|post| std::cmp::Reverse(post.changed_at()));
     let updated = posts.first().map_or(Timestamp::UNIX_EPOCH, |post| post.changed_at());
+
     let feed = html! {
         feed xmlns="http://www.w3.org/2005/Atom" {
             id { (url) }
@@ -98,12 +99,13 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
             }
         }
     };
+
     let text = format!(r#"<?xml version="1.0" encoding="utf-8"?>{}"#, feed.into_string());
     // XML does not allow these two characters, even escaped.
     text.replace(['\u{fffe}', '\u{ffff}'], " ")
 }
 
-/// The updates of a post as HTML, the newest first.
+/// Renders a post's updates as HTML, latest first.
 fn content(post: &Post) -> String {
     let content = html! {
         @for update in post.updates.iter().rev() {
@@ -111,11 +113,11 @@ fn content(post: &Post) -> String {
             (PreEscaped(markdown::html(&update.text)))
         }
     };
-    // Markdown can write control characters as entities, and XML does not allow them.
+    // Markdown entities can decode to control characters, which XML does not allow.
     content.into_string().replace(|c: char| c.is_control() && c != '\n', " ")
 }
 
-/// The text of a state, and its colour.
+/// Returns the badge label and colour for a state.
 fn word(state: PartState) -> (&'static str, &'static str) {
     match state {
         PartState::Up => ("up", "#1a7f5a"),

@@ -1,4 +1,4 @@
-//! The HTML page. It is complete without scripts.
+//! Renders the HTML status page, which works without JavaScript.
 
 use super::{bar, corrections, policy, posts, response_times};
 use hyperverge_control_core::status_page::{
@@ -12,7 +12,7 @@ pub(super) fn rfc3339(ms: Timestamp) -> String {
     format!("{:.0}Z", utc(ms.as_millis()))
 }
 
-/// A time in UTC. The script shows it in the visitor's time zone.
+/// Renders a `<time>` element in UTC. The page's script converts it to the visitor's time zone.
 pub(super) fn moment(ms: Timestamp, format: &str) -> Markup {
     html! { time datetime=(rfc3339(ms)) { (utc(ms.as_millis()).strftime(format)) } }
 }
@@ -67,7 +67,8 @@ pub(super) fn page(
     page.into_string()
 }
 
-/// Links leave the frame of an embedded page.
+/// Renders the page header. Links use `target="_top"` so that they navigate out of an embedding
+/// frame.
 fn header(page: &StatusPage, public_url: &str) -> Markup {
     html! {
         header {
@@ -99,7 +100,7 @@ fn part(standing: &Standing, one: &PartStanding) -> Markup {
     }
 }
 
-/// Rounds down, so that 100 % means never down.
+/// Formats a ratio as a percentage, rounding down so that 100% means no downtime at all.
 pub(super) fn percent(share: f64) -> String {
     hyperverge_control_core::time_text::percent(share, 2)
 }

@@ -1,5 +1,5 @@
-//! Renders public status pages in all their forms, and caches them in memory. `pages/status/`
-//! serves them.
+//! Renders public status pages in every format and caches them in memory. The HTTP handlers are in
+//! `pages/status/`.
 
 mod bar;
 mod cache;
@@ -22,23 +22,24 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_store::{StoreError, Tx, status_pages};
 
-/// Only badges have this type.
+/// Content type of badges. No other format uses it.
 pub const BADGE_TYPE: &str = "image/svg+xml";
 
-/// The forms of a page. Links between them are relative, so that they work on any host.
+/// An output format of a status page. Links between formats are relative, so that they work on any
+/// host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
     Html,
     Json,
     Atom,
-    /// An image for other pages.
+    /// An SVG badge for embedding in other sites.
     Badge,
-    /// The JSON that shields.io reads.
+    /// JSON for a shields.io endpoint badge.
     Shields,
 }
 
 impl Form {
-    /// The ending of the page's path, and the content type.
+    /// All formats, with their path suffix and content type.
     pub const ALL: [(Self, &str, &str); 5] = [
         (Self::Html, "", "text/html; charset=utf-8"),
         (Self::Json, ".json", "application/json"),
@@ -48,7 +49,7 @@ impl Form {
     ];
 }
 
-/// A page as visitors would see it, before it is saved.
+/// Renders an unsaved page as visitors would see it.
 pub async fn preview(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -56,8 +57,8 @@ pub async fn preview(
     public_url: &str,
 ) -> Result<String, StoreError> {
     let stored = status_pages::by_name(tx, &page.name).await?;
-    let stored = stored.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
-    let standing = facts::now(tx, organisation, (page, stored)).await?;
+    let page_id = stored.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
+    let status = facts::now(tx, organisation, (page, page_id)).await?;
     let times = facts::response_times(tx, organisation, page).await?;
-    Ok(html::page(page, (&standing, &times), public_url))
+    Ok(html::page(page, (&status, &times), public_url))
 }

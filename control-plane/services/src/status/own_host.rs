@@ -1,16 +1,17 @@
-//! Status pages with their own host name.
+//! Serves status pages on custom domains.
 //!
-//! Any editor can enter any name, also one at which others reach the control plane. So a page has
-//! a name to itself only if that cannot disturb another organisation:
+//! An editor can enter any domain, including one that other users rely on to reach the control
+//! plane. A page therefore only gets exclusive use of a domain if that can't affect another
+//! organisation:
 //!
-//! | `server.page_hosts` | organisations | the name serves |
+//! | `server.page_hosts` | Organisations | The domain serves |
 //! |---|---|---|
-//! | lists the name | any | only the page |
-//! | lists other names | any | only the control plane |
-//! | is empty | one | only the page |
-//! | is empty | several | the page, and the control plane at all of its paths except `/` |
+//! | Includes the domain | Any | Only the page |
+//! | Lists only other domains | Any | Only the control plane |
+//! | Empty | One | Only the page |
+//! | Empty | Several | The page, and all control plane paths except `/` |
 //!
-//! Reports of jobs and health checks work at every name.
+//! Heartbeat pings and health checks work on every domain.
 
 use super::PageCache;
 use axum::extract::Request;
@@ -20,21 +21,21 @@ use http::uri::PathAndQuery;
 use hyperverge_control_base::settings::ServerSettings;
 use std::collections::BTreeMap;
 
-/// A path without a page.
+/// A path that never matches a status page.
 const NOWHERE: &str = "/status/-";
 const HEALTH: [&str; 3] = ["/health", "/live", "/ready"];
-/// The control plane's other paths that a page could have as its name.
+/// Control plane paths, other than health checks, that could collide with a page name.
 const OTHER_PATHS: [&str; 3] = ["/metrics", "/monitors", "/ui"];
 
-/// The host names of pages.
+/// The custom domains of all status pages.
 #[derive(Debug, Default)]
 pub(super) struct Hosts {
-    /// The names of each page, by host: the present one, then the former ones.
+    /// Maps each domain to its page's current name, followed by any former names.
     pub(super) pages: BTreeMap<String, Vec<String>>,
     pub(super) organisations: usize,
 }
 
-/// What a page's host name serves.
+/// Whether a custom domain serves only its status page, or is shared with the control plane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Use {
     OnlyPage,
@@ -42,9 +43,13 @@ enum Use {
 }
 
 impl Hosts {
-    /// The page at this host.
+    /// Returns the names of the page served on `host`, and the domain's mode.
     fn find(&self, host: &str, settings: &ServerSettings) -> Option<(&[String], Use)> {
-        let names = self.pages.get(host).filter(|_| settings.allows_page_host(host))?;
+        let names = self.pages.get(host)?;
+        if !settings.allows_page_host(host) {
+            return None;
+        }
+
         // A page cannot take over the console's host.
         let public_url = url::Url::parse(&settings.public_url).ok();
         let console = public_url.as_ref().and_then(url::Url::host_str).unwrap_or_default();
@@ -54,12 +59,13 @@ impl Hosts {
     }
 }
 
-/// Redirects a request for such a host to its page, inside this process.
+/// Rewrites the URI of a request for a custom domain, so that it is routed to the status page.
 pub fn at_own_host(cache: &PageCache, settings: &ServerSettings, mut request: Request) -> Request {
     let hosts = cache.hosts();
     if hosts.pages.is_empty() {
         return request;
     }
+
     let named = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     let named = named.or(request.uri().host()).unwrap_or_default();
     let host = named.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
@@ -68,6 +74,7 @@ pub fn at_own_host(cache: &PageCache, settings: &ServerSettings, mut request: Re
     else {
         return request;
     };
+
     let path = match request.uri().query() {
         Some(query) => format!("{path}?{query}"),
         None => path,
@@ -78,13 +85,13 @@ pub fn at_own_host(cache: &PageCache, settings: &ServerSettings, mut request: Re
     request
 }
 
-/// The name of the page that `path` uses, or else its present one.
+/// Returns the page name that `path` refers to, defaulting to the page's current name.
 fn meant<'a>(path: &str, names: &'a [String]) -> Option<&'a str> {
     let used = names.iter().find(|name| !HEALTH.contains(&path) && belongs(path, name));
     used.or(names.first()).map(String::as_str)
 }
 
-/// The path that serves a path of the page's own host. `None` if the path stays as it is.
+/// Maps a path on a custom domain to an internal path. Returns `None` if no rewrite is needed.
 fn directed(path: &str, name: &str, usage: Use) -> Option<String> {
     let is_health = HEALTH.contains(&path);
     let is_shared = usage == Use::Both;
@@ -98,13 +105,13 @@ fn directed(path: &str, name: &str, usage: Use) -> Option<String> {
     }
 }
 
-/// Whether the page has this path.
+/// Returns `true` if `path` belongs to the page called `name`.
 fn belongs(path: &str, name: &str) -> bool {
     match path.split('/').skip(1).collect::<Vec<_>>()[..] {
         ["status.css" | "status.js"] => true,
         [file] => file.split('.').next() == Some(name),
         [page, "subscribe"] | [page, "confirm", _] => page == name,
-        // Links in earlier mails also work after the page was renamed.
+        // Accept any page name, so that unsubscribe links in old emails survive a rename.
         [_, "unsubscribe", _] => true,
         _ => false,
     }

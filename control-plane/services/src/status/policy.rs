@@ -1,4 +1,4 @@
-//! The colour of a page as a style, and what its Content Security Policy allows beyond the usual.
+//! Generates a page's brand colour CSS and its additions to the default Content Security Policy.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use http::header::{CONTENT_SECURITY_POLICY, X_FRAME_OPTIONS};
@@ -6,7 +6,7 @@ use http::{HeaderMap, HeaderValue};
 use hyperverge_control_core::status_page::{Appearance, Colour};
 use sha2::{Digest, Sha256};
 
-/// The grounds of `status.css` on which text has the least contrast: light, then dark.
+/// The lowest-contrast backgrounds in `status.css`, for the light and dark themes.
 const GROUNDS: [Colour; 2] = [Colour([0xf6, 0xf7, 0xf9]), Colour([0x14, 0x17, 0x1b])];
 
 pub(super) fn style(appearance: &Appearance) -> Option<String> {
@@ -15,7 +15,7 @@ pub(super) fn style(appearance: &Appearance) -> Option<String> {
     Some(format!(":root{{--brand:{colour};--link:light-dark({light},{dark})}}"))
 }
 
-/// An extension of the response with a page.
+/// A response extension that relaxes the Content Security Policy for one page.
 #[derive(Debug, Clone)]
 pub struct PagePolicy {
     style_hash: Option<String>,
@@ -30,12 +30,12 @@ impl PagePolicy {
         }
     }
 
-    /// For another page with an inline style sheet.
+    /// Creates a policy that allows the given inline style sheet.
     pub fn with_style(style: &str) -> Self {
         Self { style_hash: Some(hash(style)), ancestors: String::new() }
     }
 
-    /// Widens the usual headers.
+    /// Sets the security headers to `default_policy` plus this page's exceptions.
     pub fn apply(&self, usual_policy: &str, headers: &mut HeaderMap) {
         let mut policy = usual_policy.to_owned();
         if let Some(hash) = &self.style_hash {

@@ -1,18 +1,20 @@
-//! Marks the days of a part's bar that have posts.
+//! Marks the days that have posts on a component's uptime bar.
 
 use super::bar::DAY_WIDTH;
 use hyperverge_control_core::status_page::{DAYS, PartStanding, Post, Standing};
 use maud::{Markup, html};
 
-/// Posts that the hint of a day names.
+/// Maximum number of posts listed in a day's tooltip.
 const NAMED: usize = 5;
 
-/// A layer over the bar. It is for pointers: keyboards and screen readers have the lists of posts.
+/// Renders the markers as an overlay for pointer users. Keyboard and screen reader users have the
+/// post lists instead.
 pub(super) fn marks(standing: &Standing, part: &PartStanding) -> Markup {
     let posts: Vec<_> = standing.posts_of(part).collect();
     if posts.is_empty() {
         return Markup::default();
     }
+
     let on = |day: i64| -> (i64, Vec<&Post>) {
         let touching = posts.iter().filter(|(_, days)| days.contains(&day));
         (day, touching.map(|(post, _)| *post).take(NAMED).collect())
@@ -20,6 +22,7 @@ pub(super) fn marks(standing: &Standing, part: &PartStanding) -> Markup {
     let days: Vec<_> = (0..DAYS).map(on).collect();
     let runs = days
         .chunk_by(|(_, one), (_, next)| one.iter().map(|it| it.id).eq(next.iter().map(|it| it.id)));
+
     html! {
         svg class="posts" viewBox="0 0 900 54" preserveAspectRatio="none" aria-hidden="true" {
             @for run in runs { (mark(run[0].0, run.len(), &run[0].1)) }

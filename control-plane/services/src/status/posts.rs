@@ -1,4 +1,4 @@
-//! The posts of the HTML page.
+//! Renders incident and maintenance posts for the HTML status page.
 
 use super::html::moment;
 use hyperverge_control_core::status_page::{Post, PostKind, Update, markdown};
@@ -7,7 +7,7 @@ use maud::{Markup, PreEscaped, html};
 
 const MINUTE: &str = "%-d %b, %H:%M UTC";
 
-/// A post that is under way, with its newest update first.
+/// Renders an ongoing post in full, with the latest update first.
 pub(super) fn full(post: &Post) -> Markup {
     html! {
         article class={ "card " (post.kind) } id={ "post-" (post.id) } {
@@ -24,7 +24,7 @@ pub(super) fn full(post: &Post) -> Markup {
     }
 }
 
-/// Planned or past posts. Each opens to its updates.
+/// Renders a list of scheduled or past posts, each of which expands to show its updates.
 pub(super) fn list(heading: &str, posts: &[Post], now: Timestamp) -> Markup {
     html! { section { h2 { (heading) } ul class="card" { @for post in posts { li { (brief(post, now)) } } } } }
 }
@@ -43,7 +43,8 @@ fn brief(post: &Post, now: Timestamp) -> Markup {
                 @if is_cancelled { span class="tag" { "Cancelled" } }
                 @else if let Some(end) = end { span class="tag" { @if is_work { "Maintenance, " } (in_words(end - post.starts_at)) } }
             }
-            // Browsers open the details for a link to something within them.
+            // Put the anchor inside `<details>`, so that browsers expand the post when following a
+            // link to it.
             p class="quiet" id={ "post-" (post.id) } {
                 (moment(post.starts_at, MINUTE))
                 @if let Some(end) = end { " to " (moment(end, MINUTE)) }

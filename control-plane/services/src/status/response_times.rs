@@ -1,4 +1,4 @@
-//! The response times of a page: a small chart for each part and region.
+//! Renders response time sparklines for each component and region.
 
 use super::facts;
 use crate::limits::{STATUS_TIMES_AGE, STATUS_TIMES_READING};
@@ -13,20 +13,22 @@ use hyperverge_logging::warn;
 use maud::{Markup, html};
 use std::time::Instant;
 
-/// The height of a chart in its own units.
+/// Chart height, in SVG units.
 const HEIGHT: i64 = 100;
 
-/// They cost more to read than the rest of a page, and change slowly.
+/// A page's response times. These are cached separately because they are expensive to load and
+/// change slowly.
 #[derive(Debug, Clone)]
 pub(super) struct KeptTimes {
     pub(super) parts: ResponseTimes,
-    /// The id and the revision of the page.
+    /// The ID and revision of the page that the times were loaded for.
     page: (StatusPageId, i64),
     read_at: Instant,
 }
 
 impl KeptTimes {
-    /// An error leaves them empty, because the states must still be shown.
+    /// Loads the response times. Returns an empty set on error, so that the rest of the page still
+    /// renders.
     pub(super) async fn read(
         store: &Store,
         organisation: OrganisationId,
@@ -63,7 +65,7 @@ pub(super) fn section(page: &StatusPage, times: &ResponseTimes) -> Markup {
     }
 }
 
-/// The regions of a part share their scale, which begins at zero.
+/// Renders one chart per region, all on the same zero-based scale.
 fn charts(regions: &[RegionTimes]) -> Markup {
     let all = regions.iter().flat_map(|region| region.half_hours.iter().flatten());
     let top = all.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
@@ -79,7 +81,7 @@ fn charts(regions: &[RegionTimes]) -> Markup {
     }
 }
 
-/// A half hour without a successful check is a gap.
+/// Renders a sparkline, leaving a gap for each half hour without a successful check.
 fn chart(points: &[Option<Micros>], top: Micros) -> Markup {
     let (mut line, mut area) = (String::new(), String::new());
     let placed: Vec<_> = points.iter().enumerate().collect();

@@ -1,4 +1,4 @@
-//! The tests of the services through their public interface.
+//! Integration tests for the services crate.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

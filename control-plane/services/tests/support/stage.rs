@@ -1,4 +1,4 @@
-//! A store with channels and incidents, and a notifier over it.
+//! A test fixture that runs a notifier against a store with channels and incidents.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
@@ -23,7 +23,7 @@ use tempfile::TempDir;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-/// Short enough for a test, long enough for a busy machine.
+/// Notifier timings that keep tests fast while tolerating a heavily loaded machine.
 pub(crate) const QUICK: Pace = Pace {
     lease: Duration::from_secs(60),
     attempt: Duration::from_secs(20),
@@ -38,14 +38,14 @@ pub(crate) struct Stage {
     _dir: Option<TempDir>,
 }
 
-/// A notifier that runs until dropped or stopped.
+/// A handle to a notifier, which runs until the handle is stopped or dropped.
 pub(crate) struct Running {
     task: JoinHandle<()>,
     cancel: CancellationToken,
 }
 
 impl Running {
-    /// Ends it as a shutdown does.
+    /// Shuts the notifier down gracefully.
     pub(crate) async fn stop(mut self) {
         self.cancel.cancel();
         (&mut self.task).await.unwrap();
@@ -53,7 +53,7 @@ impl Running {
 }
 
 impl Drop for Running {
-    /// Ends it as a crash does.
+    /// Aborts the notifier, simulating a crash.
     fn drop(&mut self) {
         self.task.abort();
     }
@@ -70,7 +70,7 @@ impl Stage {
         Self { _dir: Some(dir), ..Self::over(store, smtp_url) }
     }
 
-    /// Over a store that is open.
+    /// Creates a fixture that uses an existing store.
     pub(crate) fn over(store: Store, smtp_url: &str) -> Self {
         let mut settings = Settings::default();
         settings.egress.allow = vec!["127.0.0.0/8".into()];
@@ -81,7 +81,7 @@ impl Stage {
         Self { shared, organisation: clock::new_id(), _dir: None }
     }
 
-    /// Trusts the authorities in `pem` besides the built-in ones.
+    /// Trusts the CAs in `pem`, in addition to the built-in roots.
     pub(crate) fn trust(&self, pem: &str) {
         self.shared.change_roots(Roots::default().with_pem(pem.as_bytes()).unwrap());
     }
@@ -100,7 +100,7 @@ impl Stage {
         Running { task: tokio::spawn(notifier.run(cancel.clone())), cancel }
     }
 
-    /// A webhook channel and its secret as its owner sees it.
+    /// Creates a webhook channel, and returns its ID and plaintext signing secret.
     pub(crate) async fn webhook(&self, url: &str) -> (ChannelId, String) {
         let id = clock::new_id();
         let secret = SigningSecret::generate(&mut clock::rng());
@@ -163,12 +163,13 @@ impl Stage {
         channels::get(&mut tx, self.organisation, id).await.unwrap().unwrap()
     }
 
-    /// Puts a notice in the outbox for every recipient of a channel; the deliveries' ids.
+    /// Queues a notice for every recipient of a channel, and returns the delivery IDs.
     pub(crate) async fn tell(&self, channel: ChannelId, notice: &Notice) -> Vec<DeliveryId> {
         self.put(channel, notice, false).await
     }
 
-    /// The same as the correlator does it for people, who get summaries of many.
+    /// Queues a notice with rate limiting, as the correlator does for human recipients, so that
+    /// bursts are summarised.
     pub(crate) async fn tell_people(&self, channel: ChannelId, notice: &Notice) {
         self.put(channel, notice, true).await;
     }
@@ -199,7 +200,7 @@ impl Stage {
         ids
     }
 
-    /// The same for a channel with one recipient.
+    /// Queues a notice for a channel with a single recipient, and returns the delivery ID.
     pub(crate) async fn tell_one(&self, channel: ChannelId, notice: &Notice) -> DeliveryId {
         self.tell(channel, notice).await[0]
     }
@@ -209,7 +210,7 @@ impl Stage {
         deliveries::get(&mut tx, self.organisation, id).await.unwrap().unwrap()
     }
 
-    /// Waits until the delivery is as asked, and returns it.
+    /// Waits until the delivery satisfies `predicate`, and returns it.
     pub(crate) async fn until(
         &self,
         id: DeliveryId,
@@ -218,7 +219,7 @@ impl Stage {
         wait_for(async || Some(self.delivery(id).await).filter(&reached)).await
     }
 
-    /// Lets the waits of the schedule pass.
+    /// Makes all pending deliveries due immediately.
     pub(crate) async fn let_time_pass(&self) {
         let mut tx = self.shared.store.begin().await.unwrap();
         const SQL: &str = "UPDATE deliveries SET next_at = 0 WHERE state = 'pending'";
@@ -227,7 +228,7 @@ impl Stage {
         self.shared.wake.delivery.notify_one();
     }
 
-    /// Lets the minute pass in which notifications are collected.
+    /// Skips the one-minute window during which notifications are collected into a summary.
     pub(crate) async fn let_summaries_be_due(&self) {
         let mut tx = self.shared.store.begin().await.unwrap();
         const SQL: &str = "UPDATE deliveries SET created_at = created_at - 61000,
@@ -237,14 +238,13 @@ impl Stage {
         self.shared.wake.delivery.notify_one();
     }
 
-    /// Until when a notifier holds the delivery, ms.
+    /// Returns when the delivery's lease expires, or `None` if it isn't leased.
     pub(crate) async fn lease(&self, id: DeliveryId) -> Option<Timestamp> {
         let mut tx = self.shared.store.read().await.unwrap();
         let sql = "SELECT lease_until FROM deliveries WHERE id = $1";
         tx.fetch_optional(sql, params![id]).await.unwrap().unwrap().get("lease_until").unwrap()
     }
 
-    /// Lets every lease end.
     pub(crate) async fn let_leases_end(&self) {
         let mut tx = self.shared.store.begin().await.unwrap();
         const SQL: &str = "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
@@ -253,7 +253,7 @@ impl Stage {
     }
 }
 
-/// Waits for a condition; the runner ends a test that waits for ever.
+/// Polls `condition` until it returns `Some`. Relies on the test runner's timeout.
 pub(crate) async fn wait_for<T, F: AsyncFnMut() -> Option<T>>(mut condition: F) -> T {
     loop {
         if let Some(reached) = condition().await {

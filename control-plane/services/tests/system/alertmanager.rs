@@ -1,4 +1,4 @@
-//! The `alertmanager` channel against the real program.
+//! Tests the `alertmanager` channel against a real Alertmanager.
 
 use crate::support::stage::{QUICK, Stage, notice, wait_for};
 use hyperverge_control_base::clock;
@@ -18,7 +18,7 @@ use tokio::process::{Child, Command};
 
 const CONFIG: &str = "route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n";
 
-/// A running Alertmanager that remembers nothing.
+/// An Alertmanager process, started with empty storage.
 struct Alertmanager {
     port: ReservedPort,
     _dir: TempDir,
@@ -47,7 +47,7 @@ impl Alertmanager {
         started
     }
 
-    /// Every alert that is active; `None` while it does not answer.
+    /// Returns the active alerts, or `None` if Alertmanager is not responding.
     async fn alerts(&self) -> Option<Vec<Value>> {
         let mut stream = TcpStream::connect(self.port.address()).await.ok()?;
         stream.write_all(b"GET /api/v2/alerts HTTP/1.0\r\n\r\n").await.ok()?;
@@ -56,7 +56,7 @@ impl Alertmanager {
         serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()
     }
 
-    /// Waits until there is one alert that is as wanted.
+    /// Waits until exactly one alert is active and it satisfies `predicate`.
     async fn until_one(&self, wanted: impl Fn(&Value) -> bool) -> Value {
         wait_for(async || {
             let alerts = self.alerts().await?;
@@ -66,7 +66,7 @@ impl Alertmanager {
     }
 }
 
-/// Reminders are about incidents that are stored.
+/// Inserts an open incident, because alerts are only re-sent for stored incidents.
 async fn store_incident(stage: &Stage, id: IncidentId) {
     const SQL: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
             state, verdict, scope, severity, summary, regions, started_at, opened_at, last_event, paged)
@@ -96,17 +96,19 @@ async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
         let id = stage.tell_one(channel, &notice).await;
         stage.until(id, |d| d.state == DeliveryState::Delivered).await;
     };
+
     tell(1, NoticeKind::Opened, "warning").await;
     let alert = alertmanager.until_one(|_| true).await;
     assert_eq!(alert["labels"]["monitor"], "checkout-api");
     assert_eq!(alert["labels"]["team"], "payments");
     assert_eq!(alert["generatorURL"], "https://hv.example.com/incidents/7");
 
-    // A worse one is another alert for Alertmanager's routes, and the first one ends.
+    // A higher severity creates a new alert for Alertmanager to route, and resolves the previous
+    // alert.
     tell(2, NoticeKind::Widened, "critical").await;
     alertmanager.until_one(|alert| alert["labels"]["severity"] == "critical").await;
 
-    // After a restart it has no alerts until we repeat them.
+    // Alertmanager loses its alerts on restart, so they must be re-sent.
     running.stop().await;
     let mut before = alertmanager;
     before.process.kill().await.unwrap();

@@ -1,4 +1,4 @@
-//! The e-mail channel against a real SMTP server.
+//! Tests the email channel against a real SMTP server.
 
 use crate::support::stage::{QUICK, Stage, opened, resolved, wait_for};
 use hyperverge_control_base::clock;
@@ -24,6 +24,7 @@ async fn each_recipient_gets_a_thread_of_two_mails_that_explain_themselves() {
     let channel = stage.email(&["ann@example.com", "ben@example.com"]).await;
     let running = stage.run(QUICK);
     let incident = clock::new_id();
+
     let first = stage.tell(channel, &opened(incident)).await;
     let mut to = BTreeSet::new();
     for _ in 0..2 {
@@ -51,6 +52,7 @@ async fn each_recipient_gets_a_thread_of_two_mails_that_explain_themselves() {
     for id in &first {
         stage.until(*id, |d| d.state == DeliveryState::Delivered).await;
     }
+
     let second = stage.tell(channel, &resolved(incident)).await;
     for _ in 0..2 {
         let mail = server.next().await;
@@ -67,11 +69,12 @@ async fn each_recipient_gets_a_thread_of_two_mails_that_explain_themselves() {
     for id in &second {
         stage.until(*id, |d| d.state == DeliveryState::Delivered).await;
     }
+
     running.stop().await;
     assert_eq!(python::rest(server).await, "", "no mail more");
 }
 
-/// A deployment restarts one service after the other.
+/// Simulates a deployment that restarts services one after another.
 #[tokio::test]
 async fn after_five_mails_within_minutes_the_rest_is_one_summary() {
     let mut server = SmtpServer::start().await;
@@ -87,6 +90,7 @@ async fn after_five_mails_within_minutes_the_rest_is_one_summary() {
         let subject = server.next().await.headers["subject"].to_string();
         assert!(subject.contains("[DOWN] service-"), "{subject}");
     }
+
     stage.let_summaries_be_due().await;
     let summary = server.next().await;
     assert_eq!(summary.headers["subject"], "[SUMMARY] 3 open incidents");
@@ -106,6 +110,7 @@ async fn a_changed_mail_server_is_used_at_once() {
     let _running = stage.run(QUICK);
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     stage.until(id, |d| d.last_error.is_some()).await;
+
     let mut settings = Settings::clone(&stage.shared.settings());
     settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
     stage.shared.change_settings(settings);
@@ -172,8 +177,10 @@ async fn a_server_that_takes_its_time_gets_one_copy() {
     let running = [stage.run(pace), stage.run(pace)];
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     server.next().await;
+
     let first = stage.lease(id).await;
-    // Another process would have taken it over by then.
+    // Wait a full lease period. Without lease renewal, the other notifier would take over the
+    // delivery.
     wait_for(async || {
         (stage.lease(id).await > first.map(|until| until + TimeDelta::from_secs(3))).then_some(())
     })
@@ -196,7 +203,7 @@ async fn a_server_that_never_greets_is_cut_off_and_nothing_was_sent() {
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     let cut = stage.until(id, |d| d.last_error.is_some()).await;
     assert!(!cut.outcome_unknown, "{cut:?}");
-    wait_for(async || Some(()).filter(|()| peer.connections() == 1)).await;
+    wait_for(async || (peer.connections() == 1).then_some(())).await;
 }
 
 #[tokio::test]
@@ -210,6 +217,7 @@ async fn texts_from_outside_stay_texts() {
     hostile.summary = "<img src=x onerror=alert(1)>\r\n.\r\nMAIL FROM:<a@b>".into();
     hostile.regions[0].message = Some("\r\n.\r\nQUIT\r\n".into());
     stage.tell_one(channel, &hostile).await;
+
     let mail = server.next().await;
     assert_eq!(mail.to, "ann@example.com");
     assert!(mail.headers.get("bcc").is_none());
@@ -242,6 +250,7 @@ async fn who_was_taken_off_the_channel_hears_nothing_more() {
     let mut tx = stage.shared.store.begin().await.unwrap();
     assert!(channels::update(&mut tx, &present, 1).await.unwrap());
     tx.commit().await.unwrap();
+
     let running = stage.run(QUICK);
     assert_eq!(server.next().await.to, "ben@example.com");
     let ended = stage.until(ids[0], |d| d.state == DeliveryState::Dead).await;

@@ -1,4 +1,4 @@
-//! OAuth logins and the connection limit for the SMTP server.
+//! Tests SMTP OAuth authentication and the SMTP connection limit.
 
 use crate::support::stage::{QUICK, Stage, deliver, opened, wait_for};
 use hyperverge_control_base::clock;

@@ -1,7 +1,8 @@
-//! Asks the provider about each linked person once a day, because people who left never sign in.
+//! Revalidates each SSO user with the provider once a day, because users who have left never sign
+//! in again.
 //!
-//! Only an answer about the person changes their access. After any other failure, the check is
-//! repeated an hour later.
+//! Only a response about the user changes their access. After any other error, the check is retried
+//! an hour later.
 
 use super::provider::Provider;
 use super::standing::{apply, keep_refresh_token, pause};
@@ -17,7 +18,7 @@ use openidconnect::OAuth2TokenResponse;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-/// Checks the people who are due.
+/// Revalidates the users whose daily check is due.
 pub async fn round(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(), StoreError> {
     let issuer = shared.settings().oidc.issuer.clone();
     let mut discovered = None;
@@ -27,10 +28,12 @@ pub async fn round(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(),
         let due = identities::claim_due(&mut tx, &issuer, now, now + PROVIDER_RETRY_MS).await?;
         tx.commit().await?;
         let Some(identity) = due else { break };
+
         if discovered.is_none() {
             discovered = Provider::discover(shared).await.ok();
         }
-        // A refresh token goes only to the provider that issued it, also after a reload.
+        // Only send a refresh token to the provider that issued it, even if the settings have been
+        // reloaded.
         match discovered.as_ref().filter(|provider| provider.settings.issuer == issuer) {
             Some(provider) => check(provider, identity).await?,
             None => break,
@@ -45,6 +48,7 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
         warn!(%person, error, "the sign-in provider did not confirm a person; their access stays");
         Ok(())
     };
+
     let Some(token) = refresh_token(provider, &identity) else {
         warn!(%person, "a refresh token is not usable; the person is not checked until they sign in");
         let Some((mut tx, _, mut identity)) = lock(shared, &identity).await? else { return Ok(()) };
@@ -52,6 +56,7 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
         identities::put(&mut tx, &identity).await?;
         return tx.commit().await;
     };
+
     let answer = match provider.refresh(token).await {
         Ok(Some(answer)) => answer,
         Ok(None) => {
@@ -65,7 +70,9 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
         }
         Err(error) => return failed(error.to_string()),
     };
-    // The old token may be used up, so store the next one before anything else can fail.
+
+    // The old refresh token may now be invalid, so store its replacement before anything else can
+    // fail.
     if let Some(next) = answer.refresh_token() {
         let Some((mut tx, _, stored)) = lock(shared, &identity).await? else { return Ok(()) };
         identity = stored;
@@ -73,10 +80,12 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
         identities::put(&mut tx, &identity).await?;
         tx.commit().await?;
     }
+
     let claims = match provider.refreshed_claims(&answer, &identity.subject).await {
         Ok(claims) => claims,
         Err(error) => return failed(error.to_string()),
     };
+
     let Some((mut tx, user, identity)) = lock(shared, &identity).await? else { return Ok(()) };
     let present = Membership { role: user.role, source: identity.role_source };
     match provider.settings.policy().judge(&claims, Some(present)) {
@@ -86,7 +95,10 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
     tx.commit().await
 }
 
-/// `None` if the token belongs to another client, which the provider would refuse for everybody.
+/// Decrypts the identity's refresh token.
+///
+/// Returns `None` if the token was issued to a different client ID, because the provider would then
+/// reject every user's token.
 fn refresh_token(provider: &Provider, identity: &Identity) -> Option<String> {
     let is_ours = identity.client_id.as_ref() == Some(&provider.settings.client_id);
     let sealed = identity.sealed_refresh.as_ref().filter(|_| is_ours)?;
@@ -94,8 +106,8 @@ fn refresh_token(provider: &Provider, identity: &Identity) -> Option<String> {
     String::from_utf8(provider.shared.keys.open_sealed(place.as_bytes(), sealed).ok()?).ok()
 }
 
-/// Locks the organisation, and reads the person and their link again. `None` if a sign-in or an
-/// admin has overtaken this check.
+/// Locks the organisation and reloads the user and their identity. Returns `None` if a sign-in or
+/// an admin has changed them in the meantime.
 async fn lock(
     shared: &Shared,
     checked: &Identity,

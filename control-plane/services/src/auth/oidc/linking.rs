@@ -1,4 +1,4 @@
-//! Links an existing account to an account at the provider.
+//! Links an existing account to an SSO identity.
 
 use crate::limits::SUBJECT_BYTES;
 use crate::notify::AccountMail;
@@ -10,12 +10,12 @@ use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, access, accounts};
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Whether `text` can be the `sub` of an account.
+/// Returns `true` if `text` is a valid `sub` claim.
 pub(super) fn is_subject(text: &str) -> bool {
     (1..=SUBJECT_BYTES).contains(&text.len()) && !text.contains(char::is_control)
 }
 
-/// Stores a link. Returns the mail that tells the person of it.
+/// Links the user to `identity`, and returns the email that notifies them of the change.
 pub(super) async fn link(
     tx: &mut Tx,
     author: &Author,
@@ -25,9 +25,11 @@ pub(super) async fn link(
     identities::put(tx, identity).await?;
     accounts::end_transition(tx, user).await?;
     links::forget(tx, user.organisation, RESET, &user.email).await?;
+
     let Identity { issuer, subject, .. } = identity;
     let changes = Diff::added(&[Field::Issuer(issuer), Field::Subject(subject)]);
     audit::about_person(tx, author, "linked the sign-in provider to", user, changes).await?;
+
     let what =
         format!("Your account is linked to an account at {issuer}, which can sign in as you.");
     Ok(AccountMail::about_change(
@@ -37,7 +39,8 @@ pub(super) async fn link(
     ))
 }
 
-/// Links the subject that an admin or an operator names. Returns no mail if it was linked already.
+/// Links the user to a subject supplied by an admin or operator. Returns a notification email
+/// unless the link already existed.
 pub async fn link_subject(
     tx: &mut Tx,
     settings: &OidcSettings,
@@ -55,6 +58,7 @@ pub async fn link_subject(
         Some(_) => return refused("is linked to another person; remove or unlink them first"),
         None => {}
     }
+
     let whose = (user.organisation, user.id);
     let mut identity = Identity::new(whose, issuer, subject);
     if let Some(earlier) = identities::of_user(tx, issuer, whose).await? {

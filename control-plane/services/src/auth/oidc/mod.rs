@@ -1,14 +1,14 @@
-//! Sign-in with an account of another provider: OpenID Connect, authorization code with PKCE.
+//! Single sign-on (SSO) using the OpenID Connect authorisation code flow with PKCE.
 //!
-//! | module | does |
+//! | Module | Purpose |
 //! |---|---|
-//! | `provider`, `statement` | talk to the provider |
-//! | `sign_in` | finds, links or creates the account of a person who returns from it |
-//! | `linking` | links an existing account |
-//! | `standing` | applies the provider's decision to an account |
-//! | [`daily`] | asks again by refresh token, for people who do not sign in |
+//! | `provider`, `statement` | Communicate with the identity provider |
+//! | `sign_in` | Finds, links or creates the account for an authenticated user |
+//! | `linking` | Links an existing account to an SSO identity |
+//! | `standing` | Applies an access decision to an account |
+//! | [`daily`] | Revalidates users who don't sign in, using their refresh tokens |
 //!
-//! `hyperverge_control_core::people` decides.
+//! The access rules are in `hyperverge_control_core::people`.
 
 pub mod daily;
 mod error;

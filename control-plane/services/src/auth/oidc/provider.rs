@@ -1,4 +1,4 @@
-//! Finds the provider's endpoints, sends a person there, and takes their code when they return.
+//! OpenID Connect discovery, authorisation requests and code exchange.
 
 use super::OidcError;
 use super::statement::Statement;
@@ -21,14 +21,16 @@ use serde::{Deserialize, Serialize};
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// What the browser keeps, encrypted, while the person is at the provider.
+/// The state of a sign-in in progress, stored encrypted in the browser while the user is at the
+/// provider.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Journey {
     state: String,
     nonce: String,
     verifier: String,
     began_at: Timestamp,
-    /// The organisation, person and session that asked for a link. `None` for a sign-in.
+    /// The organisation, user and session IDs when linking an account, or `None` for a normal
+    /// sign-in.
     pub linking: Option<(OrganisationId, UserId, SessionId)>,
 }
 
@@ -43,7 +45,7 @@ type Client = CoreClient<
 
 type Answer = Pin<Box<dyn Future<Output = Result<HttpResponse, FetchError>> + Send>>;
 
-/// A provider whose endpoints and keys are known.
+/// An identity provider whose endpoints and keys have been discovered.
 #[derive(Debug)]
 pub struct Provider {
     pub settings: OidcSettings,
@@ -61,7 +63,7 @@ pub(super) fn http_client(
 }
 
 impl Provider {
-    /// Asks the configured provider for its endpoints and keys. Logs a failure.
+    /// Fetches the configured provider's endpoints and keys, logging any error.
     pub async fn discover(shared: &Arc<Shared>) -> Result<Self, OidcError> {
         let all = shared.settings();
         let settings = all.oidc.clone();
@@ -70,10 +72,12 @@ impl Provider {
             warn!(issuer = settings.issuer, error, "discovery of the sign-in provider failed");
             OidcError::Discovery(error)
         };
+
         let issuer = IssuerUrl::new(settings.issuer.clone()).map_err(|error| failed(&error))?;
         let metadata =
             CoreProviderMetadata::discover_async(issuer, &http_client(shared.clone())).await;
         let metadata = metadata.map_err(|error| failed(&error))?;
+
         let secret = settings.client_secret.expose();
         let secret = (!secret.is_empty()).then(|| ClientSecret::new(secret.to_owned()));
         let base = all.server.public_url.trim_end_matches('/');
@@ -85,11 +89,12 @@ impl Provider {
         Ok(Self { settings, client, shared: shared.clone() })
     }
 
-    /// The URL for the browser, and what the browser must keep meanwhile.
+    /// Starts a sign-in. Returns the authorisation URL and the state that the browser must keep
+    /// until the callback.
     pub fn begin(&self) -> (String, Journey) {
         let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let flow = CoreAuthenticationFlow::AuthorizationCode;
-        // The library adds `openid`.
+        // Skip the `openid` scope, which the library always adds.
         let scopes = self.settings.scopes.iter().filter(|scope| *scope != "openid");
         let mut request = self
             .client
@@ -99,6 +104,7 @@ impl Provider {
         for (name, value) in self.settings.parameters.iter().filter_map(|one| one.split_once('=')) {
             request = request.add_extra_param(name.trim(), value.trim());
         }
+
         let (url, state, nonce) = request.url();
         let journey = Journey {
             state: state.secret().clone(),
@@ -110,7 +116,7 @@ impl Provider {
         (url.to_string(), journey)
     }
 
-    /// Finishes the sign-in of the person who returns with `code`.
+    /// Exchanges an authorisation code for the user's verified identity.
     pub async fn finish(&self, journey: &Journey, code: String) -> Result<Statement, OidcError> {
         let request = self
             .client
@@ -118,9 +124,11 @@ impl Provider {
             .set_pkce_verifier(PkceCodeVerifier::new(journey.verifier.clone()));
         let answer = request.request_async(&http_client(self.shared.clone())).await;
         let answer = answer.map_err(|error| OidcError::TokenRequest(chain(&error)))?;
+
         let token = answer.id_token().ok_or(OidcError::MissingIdToken)?;
         let (subject, claims) = self.verify(token, &Nonce::new(journey.nonce.clone()))?;
         let claims = self.complete(&answer, &subject, Some(claims)).await;
+
         let refresh_token = answer.refresh_token().map(|token| token.secret().clone());
         let refresh_token = refresh_token.filter(|token| super::statement::lasts(token));
         if refresh_token.is_none() && self.settings.scopes.iter().any(|one| one == "offline_access")
@@ -135,7 +143,8 @@ impl Provider {
 }
 
 impl Journey {
-    /// Whether the provider's answer with `state` belongs to this journey, and is in time.
+    /// Returns `true` if a callback's `state` parameter matches this flow and the flow hasn't
+    /// expired.
     pub fn is_answered_by(&self, state: &str) -> bool {
         let age = clock::wall_ms().saturating_since(self.began_at);
         state == self.state && age.as_millis().unsigned_abs() < JOURNEY.as_secs() * 1_000

@@ -1,4 +1,4 @@
-//! Finds, links or creates the account of a person who returns from the provider.
+//! Finds, links or creates the account for a user who has authenticated with the provider.
 
 use super::linking::link;
 use super::standing::{apply, keep_refresh_token};
@@ -19,26 +19,29 @@ use hyperverge_control_store::links::{self, INVITATION};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{StoreError, Tx};
 
-/// A person who returned from the provider.
+/// A user who has authenticated with the provider, and the context of their request.
 #[expect(missing_debug_implementations, reason = "it holds a refresh token")]
 pub struct Arrival<'a> {
     pub shared: &'a Shared,
     pub settings: &'a OidcSettings,
-    /// The organisation that the provider serves.
+    /// The organisation that SSO is configured for.
     pub organisation: OrganisationId,
     pub statement: &'a Statement,
     pub network: Network,
-    /// The signed-in person who asked for a link.
+    /// The signed-in user, if they requested to link their account.
     pub linking: Option<User>,
 }
 
 type Outcome = Result<Result<User, Refusal>, StoreError>;
 
-/// Decides, and stores what follows. Lock the organisation first, and commit after a refusal too:
-/// it may end the person's access. Send `mails` after the commit.
+/// Decides whether to admit the user, and updates their account accordingly.
+///
+/// The caller must lock the organisation first, and must commit even after a rejection, which may
+/// revoke the user's access. Send `emails` after the commit.
 pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<AccountMail>) -> Outcome {
     let Statement { subject, claims, .. } = arrival.statement;
     let (issuer, policy) = (&arrival.settings.issuer, arrival.settings.policy());
+
     if let Some(identity) = identities::by_subject(tx, issuer, subject).await? {
         if arrival.linking.as_ref().is_some_and(|user| user.id != identity.user_id) {
             return Ok(Err(Refusal::LinkedToAnother));
@@ -50,6 +53,7 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
         return settle(tx, arrival, &account.user, identity, policy.judge(claims, Some(present)))
             .await;
     }
+
     if let Some(user) = &arrival.linking {
         let present = Membership { role: user.role, source: RoleSource::Admin };
         return match policy.judge(claims, Some(present)) {
@@ -57,6 +61,7 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
             decision => link_and_settle(tx, arrival, user, decision, mails).await,
         };
     }
+
     let Some(address) = arrival.address() else { return Ok(Err(Refusal::NoAddress)) };
     let Some(account) = accounts::by_email(tx, &address).await? else {
         return create(tx, arrival, address).await;
@@ -66,6 +71,7 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
     if is_linked || account.is_suspended {
         return Ok(Err(Refusal::NotLinked));
     }
+
     let local = LocalAccount {
         role: user.role,
         has_second_factor: account.has_second_factor,
@@ -88,6 +94,7 @@ async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
     if accounts::count(tx, organisation).await? >= PEOPLE {
         return Ok(Err(Refusal::TooManyPeople));
     }
+
     let (id, role) = (hyperverge_control_base::clock::new_id(), membership.role);
     let user = User { organisation, id, email, role, generation: 1, created_at: now };
     users::insert(tx, &user, users::NO_PASSWORD).await?;
@@ -107,10 +114,12 @@ async fn link_and_settle(
     if user.organisation != arrival.organisation {
         return Ok(Err(Refusal::OtherOrganisation));
     }
+
     let mut identity = arrival.new_identity(user);
     match decision {
         Decision::Refuse(why) => return Ok(Err(why)),
-        // Otherwise the next sign-in would keep the role as one that an admin gave.
+        // Attribute the role to a group, so that the next sign-in doesn't preserve it as an
+        // admin-assigned role.
         Decision::Revoke(_) => identity.role_source = RoleSource::Group,
         Decision::Admit(_) => {}
     }
@@ -125,10 +134,12 @@ async fn settle(
     mut identity: Identity,
     decision: Decision,
 ) -> Outcome {
-    // Google sends a refresh token only with a consent, so an earlier one stays.
+    // Keep the stored refresh token if there is no new one, because Google only issues one after a
+    // consent prompt.
     if let Some(token) = &arrival.statement.refresh_token {
         keep_refresh_token(arrival.shared, arrival.settings, &mut identity, token);
     }
+
     apply(tx, user, identity, decision).await?;
     if let Decision::Revoke(why) | Decision::Refuse(why) = decision {
         return Ok(Err(why));
@@ -137,7 +148,8 @@ async fn settle(
     Ok(user.ok_or(Refusal::NotLinked))
 }
 
-/// An account without a password takes the person's new address, if that is verified and free.
+/// Updates a passwordless account to the provider's email address, if that address is verified and
+/// not already in use.
 async fn follow_address(
     tx: &mut Tx,
     arrival: &Arrival<'_>,
@@ -148,6 +160,7 @@ async fn follow_address(
     if users::by_email(tx, &address).await?.is_some() {
         return Ok(());
     }
+
     accounts::change_email(tx, &account.user, &address).await?;
     let author = Author::provider(arrival.organisation);
     let changes = Diff::added(&Field::Email(&address));
@@ -155,7 +168,7 @@ async fn follow_address(
 }
 
 impl Arrival<'_> {
-    /// The person's address, if it has a valid form.
+    /// Returns the user's normalised email address, if it is valid.
     pub fn address(&self) -> Option<String> {
         email::normalise(&self.statement.claims.address.as_ref()?.text).ok()
     }

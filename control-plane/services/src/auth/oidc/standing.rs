@@ -1,4 +1,4 @@
-//! Applies the provider's decision to a person's account, and writes it to the audit log.
+//! Applies SSO access decisions to user accounts and records them in the audit log.
 
 use crate::limits::PROVIDER_CHECK_MS;
 use crate::notify::AccountMail;
@@ -11,7 +11,7 @@ use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place}
 use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, access, organisations};
 
-/// The organisation that the provider serves.
+/// Returns the organisation that SSO is configured for.
 pub async fn organisation(
     tx: &mut Tx,
     settings: &OidcSettings,
@@ -22,7 +22,7 @@ pub async fn organisation(
     }
 }
 
-/// Keeps a new refresh token.
+/// Encrypts a new refresh token and sets it on `identity`.
 pub(super) fn keep_refresh_token(
     shared: &Shared,
     settings: &OidcSettings,
@@ -34,7 +34,8 @@ pub(super) fn keep_refresh_token(
     identity.client_id = Some(settings.client_id.clone());
 }
 
-/// Stores `identity` and what follows from `decision`. Lock the organisation first.
+/// Updates the user's access according to `decision`, and stores `identity`. The caller must have
+/// locked the organisation.
 pub(super) async fn apply(
     tx: &mut Tx,
     user: &User,
@@ -48,6 +49,7 @@ pub(super) async fn apply(
             identity.role_source = source;
             identity.confirmed_at = Some(now);
             identity.check_at = identity.sealed_refresh.as_ref().map(|_| now + PROVIDER_CHECK_MS);
+
             if access::resume(tx, user).await? {
                 audit::about_person(tx, &author, "restored the access of", user, Diff::default())
                     .await?;
@@ -69,15 +71,17 @@ pub(super) async fn apply(
     identities::put(tx, &identity).await
 }
 
-/// Pauses the access of a person whose refresh token the provider refused, and returns a mail for
-/// them. Providers refuse an expired token in the same way, so a sign-in restores the access.
+/// Suspends a user whose refresh token was rejected, and returns the email to send them.
+///
+/// Providers reject expired tokens with the same error, so signing in again restores access.
 pub(super) async fn pause(
     tx: &mut Tx,
     user: &User,
     mut identity: Identity,
 ) -> Result<Option<AccountMail>, StoreError> {
     identity.confirmed_at = None;
-    // An owner stays. The provider is asked again, so that a demotion takes their access too.
+    // Owners are never suspended. Keep rechecking them, so that they lose access if they are later
+    // demoted.
     let is_owner = user.role == Role::Owner;
     match is_owner {
         true => identity.check_at = Some(tx.now().await? + PROVIDER_CHECK_MS),
@@ -87,6 +91,7 @@ pub(super) async fn pause(
     if is_owner || !access::suspend(tx, user).await? {
         return Ok(None);
     }
+
     let changes = Diff::added(&Field::Reason("the sign-in provider refused the refresh token"));
     audit::about_person(tx, &Author::provider(user.organisation), "suspended", user, changes)
         .await?;

@@ -1,4 +1,4 @@
-//! Collects what the provider says of a person: from the ID token, from UserInfo, and at a refresh.
+//! Collects a user's claims from the ID token, the UserInfo endpoint and token refresh responses.
 
 use super::OidcError;
 use super::linking::is_subject;
@@ -17,13 +17,15 @@ use openidconnect::{
 };
 use serde_json::Value;
 
-/// Errors with which providers refuse a person. Others, such as `invalid_client`, concern us.
+/// OAuth error codes that mean the provider has rejected the user. Other codes, such as
+/// `invalid_client`, indicate a problem on our side.
 const REFUSALS: [&str; 4] =
     ["invalid_grant", "access_denied", "interaction_required", "admin_policy_enforced"];
-/// Zitadel answers `invalid_request`, with a description that begins with one of these.
+/// Prefixes of the error descriptions with which Zitadel rejects a user. It uses the generic
+/// `invalid_request` code.
 const ZITADEL_REFUSALS: [&str; 2] = ["Errors.OIDCSession.", "Errors.User."];
 
-/// What the provider said of a person at a sign-in.
+/// The identity and claims that the provider asserted at sign-in.
 #[expect(missing_debug_implementations, reason = "it holds a refresh token")]
 pub struct Statement {
     pub subject: String,
@@ -32,7 +34,7 @@ pub struct Statement {
 }
 
 impl Provider {
-    /// Checks an ID token. Returns its subject, and its claims as JSON.
+    /// Verifies an ID token, and returns its subject and its claims as JSON.
     pub(super) fn verify(
         &self,
         token: &CoreIdToken,
@@ -47,6 +49,7 @@ impl Provider {
         if claims.audiences().len() > 1 && !is_ours {
             return Err(OidcError::WrongAuthorizedParty);
         }
+
         let subject = claims.subject().as_str();
         if !is_subject(subject) {
             return Err(OidcError::InvalidSubject);
@@ -54,7 +57,7 @@ impl Provider {
         Ok((subject.to_owned(), payload(&token.to_string())))
     }
 
-    /// Reads the claims of an ID token, and asks UserInfo for those that it lacks.
+    /// Reads the claims from an ID token, fetching any missing claims from the UserInfo endpoint.
     pub(super) async fn complete(
         &self,
         answer: &CoreTokenResponse,
@@ -62,14 +65,18 @@ impl Provider {
         id_token: Option<Value>,
     ) -> Claims {
         let claim = &self.settings.groups_claim;
-        // Without an ID token, a missing claim proves nothing: some providers put groups only there.
+        // Without an ID token, a missing claim is inconclusive, because some providers only list
+        // groups in the ID token.
         let mut is_complete = id_token.is_some();
         let mut sources = Vec::from_iter(id_token);
+
         let Claims { address, groups, .. } = Claims::read(&sources, claim, false);
         let has_address =
             address.is_some_and(|one| matches!(one.proof, Proof::Verified | Proof::Unverified));
         let has_groups = self.settings.groups.is_empty() || groups != Groups::Unavailable;
-        if let Some(url) = self.client.user_info_url().filter(|_| !(has_address && has_groups)) {
+        if !(has_address && has_groups)
+            && let Some(url) = self.client.user_info_url()
+        {
             match self.user_info(url.as_str(), answer.access_token().secret(), subject).await {
                 Ok(info) => sources.push(info),
                 Err(error) => {
@@ -81,7 +88,8 @@ impl Provider {
         Claims::read(&sources, claim, is_complete)
     }
 
-    /// The library's client refuses an answer for any standard claim of an unusual type.
+    /// Fetches UserInfo as raw JSON. The library's client isn't used, because it rejects the whole
+    /// response if a standard claim has an unexpected type.
     async fn user_info(
         &self,
         url: &str,
@@ -96,6 +104,7 @@ impl Provider {
         if !answer.status().is_success() {
             return Err(OidcError::UserInfoStatus(answer.status()));
         }
+
         let info: Value =
             serde_json::from_slice(answer.body()).map_err(|_| OidcError::UserInfoNotJson)?;
         match info["sub"] == subject {
@@ -104,7 +113,7 @@ impl Provider {
         }
     }
 
-    /// Uses a refresh token. `None` if the provider refuses the person.
+    /// Redeems a refresh token. Returns `None` if the provider rejects the user.
     pub(super) async fn refresh(
         &self,
         token: String,
@@ -125,7 +134,7 @@ impl Provider {
         }
     }
 
-    /// The claims in the answer to a refresh.
+    /// Verifies a token refresh response and returns the user's claims.
     pub(super) async fn refreshed_claims(
         &self,
         answer: &CoreTokenResponse,
@@ -140,8 +149,10 @@ impl Provider {
     }
 }
 
-/// Whether a refresh token lasts until the daily check, as far as it says. Without `offline_access`,
-/// Keycloak gives one for half an hour, whose end would look like a person who left.
+/// Returns `false` if the refresh token states that it expires before the next daily check.
+///
+/// Without `offline_access`, Keycloak issues 30-minute tokens, whose expiry would be mistaken for
+/// the user having been removed.
 pub(super) fn lasts(refresh_token: &str) -> bool {
     let ends_at = payload(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
     ends_at.is_none_or(|seconds| {
@@ -149,7 +160,8 @@ pub(super) fn lasts(refresh_token: &str) -> bool {
     })
 }
 
-/// The claims of a JWT, without a check of its signature. Null for any other text.
+/// Decodes a JWT's claims without verifying its signature. Returns `Value::Null` if `token` isn't a
+/// JWT.
 fn payload(token: &str) -> Value {
     let part = token.split('.').nth(1).unwrap_or_default();
     let bytes = URL_SAFE_NO_PAD.decode(part).unwrap_or_default();

@@ -1,13 +1,13 @@
-//! A delay that doubles with each failure.
+//! Exponential backoff after failed sign-in attempts.
 
 use std::time::{Duration, Instant};
 
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(15 * 60);
-/// After this time without a failure, the delay starts again at the shortest.
+/// The backoff resets after this long without a failure.
 const FORGET_AFTER: Duration = Duration::from_secs(60 * 60);
 
-/// Failures in a row.
+/// Tracks consecutive failures and the resulting delay.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Delay {
     failures: u32,
@@ -23,7 +23,7 @@ impl Delay {
         self.last
     }
 
-    /// How long until the next attempt is allowed.
+    /// Returns the time until the next attempt is allowed.
     pub(super) fn left(&self, now: Instant) -> Duration {
         let doublings = self.failures.saturating_sub(1).min(16);
         let wait = (FIRST * 2u32.saturating_pow(doublings)).min(LONGEST);
@@ -41,7 +41,7 @@ impl Delay {
         self.last = now;
     }
 
-    /// Takes one failure back. Returns whether none is left.
+    /// Undoes one failure. Returns `true` if no failures remain.
     pub(super) fn take_failure_back(&mut self) -> bool {
         self.failures = self.failures.saturating_sub(1);
         self.failures == 0

@@ -1,18 +1,19 @@
-//! Limits how often somebody may guess a password.
+//! Rate limits password attempts.
 //!
-//! The limits are in the memory of this process, which has a fixed size:
+//! The limits are tracked per process, in a bounded amount of memory. An IP address is *known* if
+//! the account has signed in from it before.
 //!
-//! | limit | for an address from which the account has signed in before | for every other address |
+//! | Limit | Known address | Other addresses |
 //! |---|---|---|
-//! | account and network: after a failure wait 1 s, then 2, 4, … up to 15 min | yes | yes |
-//! | network: 10 attempts a minute, over all accounts | no | yes |
-//! | account: 30 attempts a minute, from everywhere | no | yes |
+//! | Per account and network: backoff doubling from 1 s to 15 min | Yes | Yes |
+//! | Per network: 10 attempts per minute, across all accounts | No | Yes |
+//! | Per account: 30 attempts per minute, across all networks | No | Yes |
 //!
-//! So guesses from elsewhere, and guesses for other accounts from the same address, never lock
-//! somebody out at an address that they use.
+//! As a result, users can't be locked out at a known address, either by attempts from elsewhere or
+//! by attempts on other accounts from that address.
 //!
-//! An attempt counts before its password is checked, so that a thousand at once cannot pass. A
-//! success takes its count back.
+//! An attempt is counted before its password is verified, so that concurrent requests can't bypass
+//! the limits. Successful attempts are refunded.
 
 mod delay;
 
@@ -28,17 +29,17 @@ use std::time::{Duration, Instant};
 const NETWORK_RATE: Rate = Rate::per_minute(10);
 const ACCOUNT_RATE: Rate = Rate::per_minute(30);
 
-/// Who tries to sign in, and from where.
+/// The account and client network of a sign-in attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Origin {
-    /// The e-mail address.
+    /// The account's email address.
     pub account: String,
     pub network: Network,
     /// Whether the account has signed in from this network before.
     pub is_known: bool,
 }
 
-/// The limits.
+/// The rate limiter for sign-in attempts.
 #[derive(Debug, Default)]
 pub struct Throttle(Mutex<Counts>);
 
@@ -46,12 +47,13 @@ type Delays = HashMap<(String, Network), Delay>;
 
 #[derive(Debug)]
 struct Counts {
-    /// Separate from `delays`, so that a flood from new addresses cannot displace these.
+    /// Backoff state for known addresses. Kept separate from `delays`, so that a flood of attempts
+    /// from new addresses can't evict these entries.
     known_delays: Delays,
     delays: Delays,
     networks: Buckets<Network>,
     accounts: Buckets<String>,
-    /// The buckets count time from here.
+    /// The instant from which the token buckets measure time.
     began: Instant,
 }
 
@@ -68,39 +70,42 @@ impl Default for Counts {
 }
 
 impl Throttle {
-    /// Counts an attempt. `Err` says how long to wait before the next one.
+    /// Counts an attempt, or returns how long to wait if it exceeds a limit.
     pub fn attempt(&self, origin: &Origin, now: Instant) -> Result<(), Duration> {
         let mut counts = self.lock();
         let wait = counts.wait(origin, now);
         if !wait.is_zero() {
             return Err(wait);
         }
+
         if !origin.is_known {
             let now = now.saturating_duration_since(counts.began);
             counts.networks.take(origin.network, NETWORK_RATE, now)?;
             counts.accounts.take(origin.account.clone(), ACCOUNT_RATE, now)?;
         }
+
         let delays = counts.delays(origin);
         make_room(delays);
         delays.entry(origin.key()).or_insert(Delay::none(now)).add_failure(now);
         Ok(())
     }
 
-    /// Takes back the count of a successful attempt, and removes the failures before it.
+    /// Refunds a successful attempt and clears the preceding failures.
     pub fn succeeded(&self, origin: &Origin) {
         let mut counts = self.lock();
         counts.delays(origin).remove(&origin.key());
         counts.give_back(origin);
     }
 
-    /// Starts the delay of a failed attempt again, because a busy server takes long to check it.
+    /// Restarts the backoff once an attempt has failed, since verification can take a while on a
+    /// busy server.
     pub fn failed(&self, origin: &Origin, now: Instant) {
         if let Some(delay) = self.lock().delays(origin).get_mut(&origin.key()) {
             delay.restart(now);
         }
     }
 
-    /// Takes back an attempt whose password could not be checked.
+    /// Refunds an attempt whose password couldn't be verified.
     pub fn undecided(&self, origin: &Origin) {
         let mut counts = self.lock();
         let (key, delays) = (origin.key(), counts.delays(origin));
@@ -111,7 +116,7 @@ impl Throttle {
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Counts> {
-        // No code panics while it holds the lock, so the counts are valid even if the lock is
+        // Nothing panics while holding the lock, so the state is valid even if the lock is
         // poisoned.
         self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
@@ -134,6 +139,7 @@ impl Counts {
         if origin.is_known || !delay.is_zero() {
             return delay;
         }
+
         let now = now.saturating_duration_since(self.began);
         let network = self.networks.wait(&origin.network, NETWORK_RATE, now);
         network.max(self.accounts.wait(&origin.account, ACCOUNT_RATE, now))
@@ -148,7 +154,7 @@ impl Counts {
     }
 }
 
-/// Keeps a map within its limit by removing the entries that were unused for longest.
+/// Evicts the least recently used entries if the map is full.
 fn make_room(map: &mut Delays) {
     if map.len() < limits::THROTTLE_ENTRIES {
         return;

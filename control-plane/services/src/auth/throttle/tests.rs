@@ -1,4 +1,4 @@
-//! Who has to wait after whose failures.
+//! Tests for sign-in rate limiting.
 
 use super::*;
 use std::net::{IpAddr, Ipv4Addr};

@@ -1,7 +1,7 @@
-//! Connects through `[egress] proxy`.
+//! Connects through the proxy configured in `[egress] proxy`.
 //!
-//! The proxy resolves the name itself, because most proxies allow destinations by name. So its own
-//! rules must keep it from private networks.
+//! Host names are passed to the proxy unresolved, because most proxies filter destinations by name.
+//! The proxy's own rules must therefore block access to private networks.
 
 use super::{ConnectError, Connector, Stream};
 use crate::limits::DELIVERY_CONNECT;
@@ -24,7 +24,7 @@ impl Connector {
         Ok(Box::new(tls.map_err(unreachable)?))
     }
 
-    /// A tunnel to the host of `url` (RFC 9110, CONNECT).
+    /// Opens a tunnel to the host of `url` with an HTTP `CONNECT` request (RFC 9110).
     pub(super) async fn tunnel(
         &self,
         proxy: &Proxy,
@@ -36,6 +36,7 @@ impl Connector {
             url.host_str().unwrap_or_default(),
             url.port_or_known_default().unwrap_or(443)
         );
+
         let asking = hyperverge_tunnel::proxy::connect(&mut stream, proxy, &target);
         let status = tokio::time::timeout(DELIVERY_CONNECT, asking).await;
         let why = match status.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {

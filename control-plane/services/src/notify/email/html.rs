@@ -1,18 +1,19 @@
-//! The HTML form of a notification, and of a mail to a subscriber or about an account.
+//! Renders notification, subscriber and account emails as HTML.
 
 use crate::look::mail::{Mail, Tone, buttons, facts, list};
 use hyperverge_control_core::notification::{Outgoing, Urgency, links, look};
 use hyperverge_control_core::status_page::markdown;
 use maud::{Markup, PreEscaped, html};
 
-/// The message as a page. `why_you`: why the reader gets it.
+/// Renders the message as an HTML document. `footer` explains why the recipient is receiving it.
 pub(super) fn html(outgoing: &Outgoing, why_you: &str) -> String {
     let words = &outgoing.message;
     let subscription = outgoing.subscription.as_ref();
-    // Subscribers know the page, and not the product behind it.
+    // Omit the product name for subscribers, who only know the status page.
     let sender = if subscription.is_some() { "" } else { "HyperVerge" };
     let tagged = words.headline.strip_prefix('[').and_then(|rest| rest.split_once("] "));
     let (label, title) = tagged.unwrap_or((sender, &words.headline));
+
     let body = html! {
         p style="font-size:16px" { (lines(&words.lead)) }
         @if let Some(text) = subscription.and_then(|one| one.markdown.as_deref()) {
@@ -20,7 +21,7 @@ pub(super) fn html(outgoing: &Outgoing, why_you: &str) -> String {
         } @else {
             @for note in &words.notes { p { (lines(note)) } }
         }
-        // Somebody on call needs the buttons without scrolling.
+        // Put the buttons near the top, so that on-call responders don't have to scroll.
         @if subscription.is_none() { (buttons(&links(outgoing))) }
         (facts(words.facts.iter().map(|fact| (fact.label, fact.text.as_str()))))
         (list("Affected", &words.members))

@@ -1,8 +1,8 @@
-//! Writes the text of a mail.
+//! Builds email messages.
 //!
-//! The reader may have been woken by it and not know the product: it says what failed, since when,
-//! where and why, with a link. All text comes from the composed message, which has no line breaks.
-//! Addresses pass through lettre's types, so no text can forge a header.
+//! The recipient may have just been woken up and may not know the product, so an alert states what
+//! failed, when, where and why, with a link. Header injection isn't possible: header text comes
+//! from the composed message, which contains no line breaks, and addresses are parsed by lettre.
 
 use super::html::html;
 use hyperverge_control_base::clock;
@@ -13,10 +13,10 @@ use lettre::message::header::{Header, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MessageBuilder, MultiPart};
 use std::time::{Duration, SystemTime};
 
-/// What a mail program posts to the `List-Unsubscribe` link (RFC 8058).
+/// The body that an email client posts to the `List-Unsubscribe` URL (RFC 8058).
 const ONE_CLICK: &str = "List-Unsubscribe=One-Click";
 
-/// Why a mail cannot be written.
+/// An error from building an email.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LetterError {
     #[error("the recipient is not a mail address")]
@@ -25,7 +25,8 @@ pub(super) enum LetterError {
     Build(#[from] lettre::error::Error),
 }
 
-/// Stops automatic replies such as holiday notices (RFC 3834).
+/// The `Auto-Submitted` header, which suppresses automatic replies such as out-of-office notices
+/// (RFC 3834).
 #[derive(Debug, Clone)]
 struct AutoSubmitted;
 
@@ -43,7 +44,7 @@ impl Header for AutoSubmitted {
     }
 }
 
-/// The headers that every mail has.
+/// Returns a builder with the headers that are common to all emails.
 pub(super) fn begin(
     (id, recipient, subject): (DeliveryId, &str, &str),
     from: &Mailbox,
@@ -64,6 +65,7 @@ pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, Lett
         let opening = message_id(opening, from);
         builder = builder.in_reply_to(opening.clone()).references(opening);
     }
+
     let subscription = outgoing.subscription.as_ref();
     if let Some(url) = subscription.and_then(|one| one.unsubscribe_url.as_deref()) {
         let headers =
@@ -73,6 +75,7 @@ pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, Lett
             builder = builder.raw_header(HeaderValue::new(name, value));
         }
     }
+
     let why_you = why_you(outgoing);
     let body = MultiPart::alternative_plain_html(
         outgoing.message.text(&why_you),

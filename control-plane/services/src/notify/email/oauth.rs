@@ -1,5 +1,5 @@
-//! Gets access tokens for XOAUTH2, with a refresh token or with the application's own credentials
-//! (RFC 6749).
+//! Obtains access tokens for XOAUTH2, using the refresh token or client credentials grant (RFC
+//! 6749).
 
 use crate::limits::DELIVERY_ERROR_CHARS;
 use crate::notify::attempt::one_line;
@@ -11,10 +11,11 @@ use serde::Deserialize;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-/// How long a token is used at most. Those of Microsoft and Google last an hour.
+/// Maximum time for which a token is cached. Tokens from Microsoft and Google are valid for an
+/// hour.
 const LONGEST: Duration = Duration::from_secs(1_800);
 
-/// Keeps a token for half of its life.
+/// Fetches access tokens and caches each for half of its lifetime.
 #[derive(Debug)]
 pub(super) struct AccessTokens {
     settings: OauthSettings,
@@ -24,20 +25,20 @@ pub(super) struct AccessTokens {
 #[derive(Default, Deserialize)]
 struct TokenAnswer {
     access_token: Option<String>,
-    /// Seconds. Some servers send them as a text.
+    /// The token's lifetime in seconds. Some servers send this as a string.
     expires_in: Option<serde_json::Value>,
     error: Option<String>,
     error_description: Option<String>,
 }
 
 impl AccessTokens {
-    /// `None` if XOAUTH2 is not configured.
+    /// Creates an empty cache, or returns `None` if XOAUTH2 isn't configured.
     pub(super) fn new(settings: &OauthSettings) -> Option<Self> {
         (!settings.token_url.is_empty())
             .then(|| Self { settings: settings.clone(), kept: Mutex::default() })
     }
 
-    /// A token that is valid now.
+    /// Returns a valid access token, fetching a new token if necessary.
     pub(super) async fn present(&self, connector: &Connector) -> Result<String, String> {
         let mut kept = self.kept.lock().await;
         if let Some((token, _)) = kept.as_ref().filter(|(_, until)| *until > clock::monotonic()) {
@@ -58,6 +59,7 @@ impl AccessTokens {
             .body(self.form().into_bytes());
         let request = request.map_err(|error| error.to_string())?;
         let response = fetch_with(connector, request).await.map_err(|error| error.to_string())?;
+
         let answer: TokenAnswer = serde_json::from_slice(response.body()).unwrap_or_default();
         let Some(token) = answer.access_token.filter(|_| response.status().is_success()) else {
             let said: Vec<String> =
@@ -69,9 +71,10 @@ impl AccessTokens {
             );
             let secrets = [&self.settings.client_secret, &self.settings.refresh_token];
             let secrets = secrets.into_iter().filter(|secret| !secret.is_empty());
-            let why = secrets.fold(why, |why, secret| why.replace(secret.expose(), "…"));
-            return Err(one_line(&why, DELIVERY_ERROR_CHARS));
+            let redacted = secrets.fold(why, |text, secret| text.replace(secret.expose(), "…"));
+            return Err(one_line(&redacted, DELIVERY_ERROR_CHARS));
         };
+
         let seconds =
             answer.expires_in.and_then(|it| it.as_u64().or_else(|| it.as_str()?.parse().ok()));
         Ok((token, seconds.map_or(LONGEST, Duration::from_secs)))

@@ -1,7 +1,8 @@
-//! One SMTP conversation: connect, hello, TLS, log in, one message, quit.
+//! A single SMTP session: connects, negotiates TLS, authenticates, sends one message and quits.
 //!
-//! The steps are separate because a failure means different things. Before the final dot of the
-//! message, nothing has arrived. After it, only the server's answer shows whether it has.
+//! The steps are run individually because the meaning of a failure depends on when it happens.
+//! Before the message's terminating dot, nothing has been delivered. After the dot, only the
+//! server's reply shows whether the message was accepted.
 
 use crate::limits::{DELIVERY_ERROR_CHARS, RECEIVER_ANSWER_BYTES};
 use crate::notify::attempt::one_line;
@@ -29,27 +30,27 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// How long to wait for the server's goodbye, once the message is accepted.
+/// How long to wait for the reply to `QUIT` after the message has been accepted.
 const QUIT_WAIT: Duration = Duration::from_secs(2);
 
-/// How long the server may take for each step (RFC 5321, 4.5.3.2).
+/// Timeout for the server's greeting. The timeouts for each step follow RFC 5321, section 4.5.3.2.
 const HELLO_WAIT: Duration = Duration::from_secs(300);
-/// For the sender, each recipient, and each step of a login.
+/// Timeout for `MAIL FROM`, each `RCPT TO`, and authentication.
 const COMMAND_WAIT: Duration = Duration::from_secs(300);
 const DATA_WAIT: Duration = Duration::from_secs(120);
-/// For the message (3 minutes a block) and the answer to its final dot (10 minutes, because servers
-/// look for spam).
+/// Timeout for sending the message (3 minutes per block) and receiving the final reply (10 minutes,
+/// to allow for spam filtering).
 const MESSAGE_WAIT: Duration = Duration::from_secs(780);
 
 const CHALLENGE: u16 = 334;
 
-/// How to sign in.
+/// Credentials for SMTP authentication.
 pub(super) enum Login {
     Password(Credentials),
     Token { user: String, token: String },
 }
 
-/// Why a conversation ended before the message was accepted.
+/// An error that ended the SMTP session before the message was accepted.
 #[derive(Debug, thiserror::Error)]
 enum SessionError {
     #[error("{0}")]
@@ -60,7 +61,7 @@ enum SessionError {
     Late { step: &'static str, limit: Duration },
 }
 
-/// Waits for one step of the conversation.
+/// Runs one step of the SMTP session with a timeout.
 async fn within<T>(
     step: &'static str,
     limit: Duration,
@@ -72,7 +73,7 @@ async fn within<T>(
     }
 }
 
-/// Sends one message to its only recipient.
+/// Sends a message that has a single recipient.
 pub(super) async fn send(
     connector: &Connector,
     (server, login): (&SmtpServer, Option<Login>),
@@ -83,6 +84,7 @@ pub(super) async fn send(
         Ok(connection) => connection,
         Err(error) => return before_the_dot(&error),
     };
+
     progress.sent();
     let message = message.formatted();
     let answer = tokio::time::timeout(MESSAGE_WAIT, connection.message(&message)).await;
@@ -90,6 +92,7 @@ pub(super) async fn send(
         let why = format!("message: no answer within {} s", MESSAGE_WAIT.as_secs());
         return AttemptResult::Unknown { why };
     };
+
     match answer {
         Ok(_) => {
             if tokio::time::timeout(QUIT_WAIT, connection.command(Quit)).await.is_err() {
@@ -101,7 +104,7 @@ pub(super) async fn send(
     }
 }
 
-/// Takes all steps until the server waits for the message.
+/// Runs the session up to and including `DATA`, so that the server is ready to receive the message.
 async fn hand_over(
     connector: &Connector,
     server: &SmtpServer,
@@ -118,6 +121,7 @@ async fn hand_over(
     let stream = Box::new(Capped { inner: stream, left: RECEIVER_ANSWER_BYTES });
     let connecting = AsyncSmtpConnection::connect_with_transport(stream, &hello);
     let mut connection = within("hello", HELLO_WAIT, connecting).await?;
+
     let upgrade =
         server.tls == Tls::Upgraded || (server.tls == Tls::IfOffered && connection.can_starttls());
     if upgrade {
@@ -130,9 +134,11 @@ async fn hand_over(
             _ => error,
         })?;
     }
+
     if let Some(login) = login {
         within("login", COMMAND_WAIT, sign_in(&mut connection, login)).await?;
     }
+
     let envelope = message.envelope();
     let mail = Mail::new(envelope.from().cloned(), Vec::new());
     within("sender", COMMAND_WAIT, connection.command(mail)).await?;
@@ -154,13 +160,16 @@ async fn sign_in(
         }
         Login::Token { user, token } => (user, token),
     };
+
     let proof = STANDARD.encode(format!("user={user}\x01auth=Bearer {token}\x01\x01"));
     let answer = connection.command(format!("AUTH XOAUTH2 {proof}\r\n")).await?;
-    // Gmail refuses with a challenge, and gives its reason only after an empty line. lettre gives up before.
+    // Gmail rejects a token by sending a challenge, and only gives the reason after an empty reply,
+    // which lettre's own XOAUTH2 support doesn't send.
     if answer.has_code(CHALLENGE) { connection.command("\r\n").await } else { Ok(answer) }
 }
 
-/// The name of this host for the server: its full name, or else its address.
+/// Returns the `EHLO` identity: the fully qualified host name if there is one, or else the local IP
+/// address.
 fn own_name(address: Option<SocketAddr>) -> ClientId {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let name = name.trim();
@@ -174,7 +183,8 @@ fn own_name(address: Option<SocketAddr>) -> ClientId {
     }
 }
 
-/// The settings of the mail library for STARTTLS. It has the built-in authorities itself.
+/// Builds lettre's STARTTLS parameters. Only extra CAs are added, because lettre includes the
+/// public roots.
 fn tls_parameters(
     host: &str,
     roots: &Roots,
@@ -187,7 +197,8 @@ fn tls_parameters(
     parameters.build()
 }
 
-/// Gmail and Microsoft 365 answer with 5xx when a mailbox has reached its daily limit. That ends by itself.
+/// Returns `true` if retrying won't help. This excludes the 5xx replies that Gmail and Microsoft
+/// 365 send for daily quotas, which reset automatically.
 fn is_final(error: &lettre::transport::smtp::Error) -> bool {
     let text = error.to_string();
     error.is_permanent() && !["5.4.5", "SubmissionQuotaExceeded"].iter().any(|it| text.contains(it))
@@ -214,7 +225,7 @@ fn after_the_dot(error: &lettre::transport::smtp::Error) -> AttemptResult {
     }
 }
 
-/// Ends the conversation with a server that sends more than it may.
+/// A stream that fails once the server has sent more than a fixed number of bytes.
 #[derive(Debug)]
 struct Capped {
     inner: Box<dyn Stream>,
@@ -223,7 +234,7 @@ struct Capped {
 
 impl AsyncTokioStream for Capped {
     fn peer_addr(&self) -> io::Result<SocketAddr> {
-        // lettre needs this only for callers that ask, and none does.
+        // Return a placeholder. lettre only passes this on to callers, and nothing here uses it.
         Ok((Ipv4Addr::UNSPECIFIED, 0).into())
     }
 }
@@ -237,6 +248,7 @@ impl AsyncRead for Capped {
         if self.left == 0 {
             return Poll::Ready(Err(io::Error::other("the server's answer is too long")));
         }
+
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
         let read = buffer.filled().len() - before;

@@ -1,7 +1,7 @@
-//! Starts attempts to subscribers whenever their page has a free place.
+//! Starts deliveries to subscribers whenever their status page has spare capacity.
 //!
-//! No attempt waits for another one. [`Places`] keeps a page with hanging subscribers from taking
-//! the places of other pages, and subscribers that fail have a queue of their own.
+//! Attempts run independently of each other. [`Places`] prevents a page with unresponsive
+//! subscribers from starving other pages, and failing subscribers have a separate queue.
 
 use super::{attempt, for_visitors, write};
 use crate::limits::{
@@ -21,7 +21,7 @@ use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-/// Why no attempt was started.
+/// An error that prevented delivery attempts from starting.
 #[derive(Debug, thiserror::Error)]
 enum DispatchError {
     #[error(transparent)]
@@ -30,7 +30,7 @@ enum DispatchError {
     Configuration(#[from] NotifyError),
 }
 
-/// Notifies subscribers until stopped.
+/// Delivers updates to subscribers until `stop` is cancelled.
 pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     let queues = Queue::ALL.into_iter().zip(&shared.wake.letters).map(|(queue, hint)| {
         let (attempts, running) = (JoinSet::new(), Vec::new());
@@ -39,11 +39,11 @@ pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken)
     stop.run_until_cancelled(futures_util::future::join_all(queues)).await;
 }
 
-/// The attempts of one queue.
+/// Runs the delivery attempts for one queue.
 struct Dispatcher<'a> {
     shared: &'a Arc<Shared>,
     queue: Queue,
-    /// With the settings that they were made for.
+    /// Cached senders, with the settings that they were built from.
     senders: Option<(Arc<Settings>, Arc<Senders>)>,
     attempts: JoinSet<()>,
     running: Vec<(AbortHandle, PageKey)>,
@@ -71,6 +71,7 @@ impl Dispatcher<'_> {
         let now = tx.now().await?;
         let pages = status_subscribers::due(&mut tx, self.queue, now).await?;
         drop(tx);
+
         for page in pages {
             let free = self.places().free(page, self.running.iter().map(|(_, page)| *page));
             if free > 0 {
@@ -80,7 +81,7 @@ impl Dispatcher<'_> {
         Ok(())
     }
 
-    /// Claims up to `free` messages of a page, and starts their attempts.
+    /// Claims up to `capacity` messages for a page and spawns their attempts.
     async fn start(&mut self, page: PageKey, free: usize) -> Result<(), DispatchError> {
         let (shared, senders) = (self.shared, self.senders()?);
         let mut tx = shared.store.begin().await?;
@@ -96,19 +97,22 @@ impl Dispatcher<'_> {
         if limit == 0 {
             return Ok(());
         }
+
         let mut messages = Vec::new();
         for letter in status_subscribers::claim(&mut tx, &shared.keys, whose, lease, limit).await? {
             match write(shared, &mut tx, &letter).await? {
                 Some(message) => messages.push((letter, message)),
                 None => {
                     status_subscribers::settle(&mut tx, &letter, None).await?;
-                    // No attempt will end and ask for the next messages.
+                    // Wake the dispatcher explicitly, because there is no attempt whose completion
+                    // would trigger the next claim.
                     shared.wake.tell_subscribers();
                 }
             }
         }
         bulk_mails::spend(&mut tx, budget, messages.len(), now).await?;
         tx.commit().await?;
+
         for (letter, message) in messages {
             let attempt = attempt(Arc::clone(shared), Arc::clone(&senders), letter, message);
             self.running.push((self.attempts.spawn(attempt), page));
@@ -124,7 +128,7 @@ impl Dispatcher<'_> {
         }
     }
 
-    /// The senders for the present settings.
+    /// Returns the senders, rebuilding them if the settings have changed.
     fn senders(&mut self) -> Result<Arc<Senders>, NotifyError> {
         let settings = self.shared.settings();
         let senders = match self.senders.take() {

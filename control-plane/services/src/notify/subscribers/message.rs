@@ -1,4 +1,4 @@
-//! Composes messages for subscribers of a status page, as a mail or as JSON for a webhook.
+//! Composes messages for status page subscribers, as email or as webhook JSON.
 
 use super::ticket::{Leaving, PendingSubscription};
 use crate::notify::config::OpenChannel;
@@ -18,9 +18,9 @@ use hyperverge_control_store::status_subscribers::Letter;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-/// A message to one address.
+/// A message for a single subscriber.
 pub(super) struct ToSubscriber {
-    /// Each attempt uses the same id.
+    /// The message ID, which stays the same across retries.
     id: DeliveryId,
     kind: SubscriberKind,
     address: String,
@@ -30,7 +30,8 @@ pub(super) struct ToSubscriber {
 }
 
 impl ToSubscriber {
-    /// An update of `post`. `shown` is the post as the page's JSON shows it.
+    /// Creates the message for an update to `post`. `post_json` is the post as it appears in the
+    /// status page's JSON.
     pub(super) fn update(
         shared: &Shared,
         page: &StatusPage,
@@ -43,6 +44,7 @@ impl ToSubscriber {
             Leaving { organisation: subscriber.organisation_id, subscriber: subscriber.id };
         let url = page.url(public_url);
         let unsubscribe_url = format!("{url}/unsubscribe/{}", leaving.seal(&shared.keys));
+
         let mut mail = letter(page, post, to.said_at, public_url);
         mail.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
         let key = Sha256::digest(
@@ -54,6 +56,7 @@ impl ToSubscriber {
             .concat(),
         );
         let update = reported_update(post, to.said_at);
+
         Self {
             id: DeliveryId::from_slice(&key[..16]).unwrap_or_default(),
             kind: subscriber.kind,
@@ -78,7 +81,7 @@ impl ToSubscriber {
         }
     }
 
-    /// The question whether the address wants updates.
+    /// Creates the message that asks the recipient to confirm their subscription.
     pub(super) fn question(
         shared: &Shared,
         page: &StatusPage,
@@ -89,6 +92,7 @@ impl ToSubscriber {
         let url = server.served(page).url(&server.public_url);
         let confirm_url = format!("{url}/confirm/{}", asked.seal(&shared.keys));
         let title = &page.title;
+
         Self {
             id: hyperverge_control_base::clock::new_id(),
             kind,
@@ -128,6 +132,7 @@ impl ToSubscriber {
             let channel = OpenChannel { config, signing: None };
             return http::send(senders.connector(), &channel, self.id, request, &progress).await;
         }
+
         let outgoing = Outgoing {
             id: self.id,
             channel_name: String::new(),

@@ -1,8 +1,8 @@
-//! Notifies the subscribers of status pages about posts.
+//! Notifies status page subscribers about new and updated posts.
 //!
-//! Each update of a post adds a row for each subscriber. The row is claimed for a limited time,
-//! sent, and removed. After a crash in between, the message is sent again with the same id.
-//! `dispatch.rs` claims the rows.
+//! Each update queues one row per subscriber. `dispatch` claims a row with a lease, sends the
+//! message and deletes the row. If the process crashes partway, the message is resent with the same
+//! ID.
 
 mod dispatch;
 mod message;
@@ -27,7 +27,8 @@ use hyperverge_logging::warn;
 use message::ToSubscriber;
 use std::sync::Arc;
 
-/// Asks an address whether it wants updates. `Err` explains why it was not reached.
+/// Sends a subscription confirmation request, returning an error message if it couldn't be
+/// delivered.
 pub async fn ask(
     shared: &Shared,
     page: &StatusPage,
@@ -38,6 +39,7 @@ pub async fn ask(
     if kind == SubscriberKind::Email && !take_mail(shared).await.map_err(SubscribeError::Store)? {
         return Err(SubscribeError::RateLimited);
     }
+
     let sending = ToSubscriber::question(shared, page, kind, asked).send(&senders);
     let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
@@ -47,7 +49,7 @@ pub async fn ask(
     Err(SubscribeError::Delivery(one_line(&why, DELIVERY_ERROR_CHARS)))
 }
 
-/// Whether the budget has a mail left, which is then spent.
+/// Takes one email from the bulk email budget. Returns `false` if the budget is exhausted.
 async fn take_mail(shared: &Shared) -> Result<bool, StoreError> {
     let (budget, mut tx) = (shared.settings().mail.bulk_budget(), shared.store.begin().await?);
     let now = tx.now().await?;
@@ -56,15 +58,15 @@ async fn take_mail(shared: &Shared) -> Result<bool, StoreError> {
     tx.commit().await.map(|()| has_one)
 }
 
-/// Visitors choose these addresses, so `[egress] allow` does not count. Private networks must be
-/// listed in `[egress] subscribers`.
+/// Creates senders for addresses supplied by visitors. These ignore `[egress] allow`, and can only
+/// reach the private networks listed in `[egress] subscribers`.
 fn for_visitors(shared: &Shared) -> Result<Senders, NotifyError> {
     let mut settings = Settings::clone(&shared.settings());
     settings.egress.allow = settings.egress.subscribers.clone();
     Senders::new(&settings, shared.roots()).map(Senders::for_visitors)
 }
 
-/// Makes one attempt, and stores how it ended.
+/// Makes a single delivery attempt and stores its result.
 async fn attempt(
     shared: Arc<Shared>,
     senders: Arc<Senders>,
@@ -78,7 +80,8 @@ async fn attempt(
     }
 }
 
-/// The message; `None` if the post or the published page is gone.
+/// Composes the message for a queued update. Returns `None` if the post or page was deleted, or the
+/// page is unpublished.
 async fn write(
     shared: &Shared,
     tx: &mut Tx,
@@ -100,6 +103,7 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
     let reason = result.error().unwrap_or_default().to_owned();
     let is_failing = result != AttemptResult::Accepted;
     let is_moved = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
+
     match after_attempt(letter.attempts, false, result, now, &mut clock::rng()).next {
         Next::Delivered => status_subscribers::settle(&mut tx, letter, None).await?,
         Next::RetryAt(at) => status_subscribers::settle(&mut tx, letter, Some(at)).await?,
@@ -108,6 +112,7 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
             status_subscribers::settle(&mut tx, letter, None).await?;
         }
     }
+
     if is_gone {
         status_subscribers::remove(&mut tx, subscriber.organisation_id, subscriber.id).await?;
     }

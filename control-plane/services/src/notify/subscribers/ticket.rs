@@ -1,4 +1,4 @@
-//! The contents of the links for subscribers. They are encrypted, so nobody can forge a link.
+//! Tokens for confirmation and unsubscribe links. They are encrypted so that links can't be forged.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -11,16 +11,17 @@ use serde::{Deserialize, Serialize};
 const CONFIRM: &[u8] = b"status-confirm";
 const LEAVE: &[u8] = b"status-leave";
 
-/// Somebody who asked for updates and has not confirmed it. Nothing is stored until then.
+/// A subscription that has been requested but not confirmed. It exists only in the confirmation
+/// link, not in the database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingSubscription {
     pub page: StatusPageId,
     pub address: String,
-    /// The link works before this time, ms.
+    /// When the confirmation link expires.
     pub until: Timestamp,
 }
 
-/// The subscription that a link ends.
+/// Identifies the subscription that an unsubscribe link cancels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leaving {
     pub organisation: OrganisationId,
@@ -48,7 +49,7 @@ impl Leaving {
 }
 
 fn seal<T: Serialize>(keys: &Keys, place: &[u8], ticket: &T) -> String {
-    // This cannot fail, because the tickets contain no maps.
+    // Serialisation can't fail, because tickets contain no maps.
     let plain = serde_json::to_vec(ticket).unwrap_or_default();
     URL_SAFE_NO_PAD.encode(keys.seal_repeatably(place, &plain))
 }

@@ -1,4 +1,5 @@
-//! The charts of a report, as SVG. Colour is never the only difference, because people print in grey.
+//! SVG charts for reports. They never rely on colour alone, so that they can be printed in
+//! greyscale.
 
 use crate::reports::figures::ReportChecks;
 use crate::reports::model::ReportDay;
@@ -6,16 +7,16 @@ use crate::reports::text::percent;
 use hyperverge_control_core::uptime::TimeSpent;
 use maud::{Markup, html};
 
-/// The plot of the days, and the room for its axes.
+/// Width of the daily chart's plot area. `VIEW_BOX` adds margins for the axes.
 const WIDTH: f64 = 660.0;
 const HEIGHT: f64 = 100.0;
 const VIEW: &str = "-52 -8 720 128";
-/// Days with a label on the axis.
+/// Maximum number of date labels on the x-axis.
 const LABELS: usize = 8;
-/// Where the axis of uptime can begin.
+/// Candidate lower bounds for the uptime axis.
 const FLOORS: [f64; 6] = [0.999, 0.99, 0.95, 0.9, 0.5, 0.0];
 
-/// A column for each day. The time that was not up hangs from its top.
+/// Renders one column per day, with degraded time and downtime drawn from the top.
 pub(super) fn days(days: &[ReportDay]) -> Markup {
     let lowest = days.iter().filter_map(|day| day.time.uptime).fold(1.0, f64::min);
     let floor = FLOORS.into_iter().find(|floor| *floor < lowest).unwrap_or(0.0);
@@ -25,6 +26,7 @@ pub(super) fn days(days: &[ReportDay]) -> Markup {
         let (x, width) = (step * (place as f64 + 0.1), step * 0.8);
         html! { path class=(class) d=(format!("M{x:.1} 0h{width:.1}v{height:.1}H{x:.1}z")) {} }
     };
+
     html! {
         svg class="days" viewBox=(VIEW) role="img" aria-label={ "Uptime on each day. The lowest is " (percent(Some(lowest))) } {
             @for part in [0.0, 0.5, 1.0] {
@@ -50,7 +52,7 @@ pub(super) fn days(days: &[ReportDay]) -> Markup {
     }
 }
 
-/// The days of one monitor, each by its worst state.
+/// Renders a monitor's days as a horizontal strip, coloured by each day's worst state.
 pub(super) fn strip(days: &[TimeSpent]) -> Markup {
     let class = |day: &TimeSpent| match day {
         TimeSpent { down, .. } if down.is_positive() => "down",
@@ -62,6 +64,7 @@ pub(super) fn strip(days: &[TimeSpent]) -> Markup {
         *end += run.len();
         Some((class(&run[0]), *end - run.len(), run.len()))
     });
+
     html! {
         svg class="strip" viewBox={ "0 0 " (days.len()) " 1" } preserveAspectRatio="none" aria-hidden="true" {
             @for (class, x, width) in runs { rect class=(class) x=(x) width=(width) height="1" {} }
@@ -69,7 +72,7 @@ pub(super) fn strip(days: &[TimeSpent]) -> Markup {
     }
 }
 
-/// The budget that was left. The dashed line is where it is used up.
+/// Renders the remaining error budget over time. The dashed line marks zero.
 pub(super) fn budget(curve: &[Option<f64>]) -> Markup {
     let lowest = curve.iter().flatten().copied().fold(0.0, f64::min);
     let y = |left: f64| 2.0 + 22.0 * (1.0 - left) / (1.0 - lowest);
@@ -78,6 +81,7 @@ pub(super) fn budget(curve: &[Option<f64>]) -> Markup {
         .iter()
         .enumerate()
         .filter_map(|(place, left)| Some(format!("{},{:.1} ", x(place), y((*left)?))));
+
     html! {
         svg width="120" height="26" aria-hidden="true" {
             path class="zero" d=(format!("M0 {:.1}h120", y(0.0))) {}
@@ -86,7 +90,7 @@ pub(super) fn budget(curve: &[Option<f64>]) -> Markup {
     }
 }
 
-/// Bars up to p50, p95 and p99, on a scale that ends at `slowest_ms`.
+/// Renders bars for p50, p95 and p99, on a scale from zero to `slowest_ms`.
 pub(super) fn quantiles(checks: &ReportChecks, slowest_ms: f64) -> Markup {
     html! {
         svg class="quantiles" width="120" height="10" aria-hidden="true" {

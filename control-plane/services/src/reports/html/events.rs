@@ -1,4 +1,4 @@
-//! The lists of outages and corrections.
+//! Renders the outage and correction tables of an HTML report.
 
 use super::table;
 use crate::reports::model::Report;
@@ -8,7 +8,7 @@ use hyperverge_control_core::calendar::Calendar;
 use hyperverge_control_core::uptime::CorrectionKind;
 use maud::{Markup, html};
 
-/// Monitors that the row of a correction names.
+/// Maximum number of monitors listed by name for each correction.
 const NAMED: usize = 10;
 
 pub(super) fn outages(report: &Report, calendar: &Calendar) -> Markup {

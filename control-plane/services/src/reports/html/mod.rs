@@ -1,4 +1,4 @@
-//! A report as one HTML page, without scripts and without anything to download.
+//! Renders a report as a self-contained HTML page, with no scripts or external resources.
 
 mod charts;
 mod events;
@@ -11,7 +11,7 @@ use hyperverge_control_core::calendar::Calendar;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::sync::LazyLock;
 
-/// The page's style sheet. A Content Security Policy must allow it.
+/// The page's inline style sheet, which the Content Security Policy must allow.
 pub static STYLE: LazyLock<String> = LazyLock::new(|| light(include_str!("report.css")));
 
 pub fn html(report: &Report) -> String {
@@ -87,12 +87,12 @@ fn summary(Report { total, .. }: &Report) -> Markup {
     }
 }
 
-/// A share, with the measured one if a correction has changed it.
+/// Renders a percentage, followed by the measured value if a correction changed it.
 fn corrected(share: Option<f64>, measured: Option<f64>) -> Markup {
     html! { b { (percent(share)) } @if share != measured { small { "measured " (percent(measured)) } } }
 }
 
-/// A section with a table, or nothing without rows.
+/// Renders a titled table, or nothing if `rows` is empty.
 fn table<T>(title: &str, head: &[&str], rows: &[T], cells: impl Fn(&T) -> Markup) -> Markup {
     html! {
         @if !rows.is_empty() {

@@ -1,4 +1,4 @@
-//! The tables of objectives, monitors, labels and regions.
+//! Renders the SLO, monitor, label and region tables of an HTML report.
 
 use super::{charts, corrected, table};
 use crate::reports::figures::{ReportChecks, ReportFigures};

@@ -1,5 +1,4 @@
-//! What holds for every channel: order, crashes, shutdowns, and that nobody
-//! waits for somebody else's receiver.
+//! Tests guarantees common to all channels: ordering, crash recovery, shutdown and isolation.
 
 use crate::support::stage::{QUICK, Stage, opened, resolved, wait_for, widened};
 use axum::Router;
@@ -19,7 +18,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::net::TcpListener;
 
-/// Attempts under way to one channel.
+/// Maximum number of concurrent delivery attempts per channel.
 const PLACES: usize = 16;
 
 #[tokio::test]
@@ -33,12 +32,14 @@ async fn a_hung_channel_delays_no_other() {
     for _ in 0..100 {
         stuck.push(stage.tell_one(bad, &opened(clock::new_id())).await);
     }
+
     let _running = stage.run(QUICK);
-    wait_for(async || Some(()).filter(|()| hung.received().len() == PLACES)).await;
+    wait_for(async || (hung.received().len() == PLACES).then_some(())).await;
     for _ in 0..20 {
         let id = stage.tell_one(good, &opened(clock::new_id())).await;
         stage.until(id, |d| d.state == DeliveryState::Delivered).await;
     }
+
     assert_eq!(hung.received().len(), PLACES, "and the hung one has its few places");
     for id in stuck {
         assert_eq!(stage.delivery(id).await.last_error, None, "before any of its attempts ended");
@@ -52,13 +53,14 @@ async fn after_a_crash_another_sends_the_same_message_under_the_same_id() {
     let (channel, _) = stage.webhook(&receiver.url()).await;
     let crashing = stage.run(QUICK);
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
-    wait_for(async || Some(()).filter(|()| receiver.received().len() == 1)).await;
+    wait_for(async || (receiver.received().len() == 1).then_some(())).await;
     drop(crashing);
 
     let _running = stage.run(QUICK);
     let other = stage.tell_one(channel, &opened(clock::new_id())).await;
     stage.until(other, |d| d.state == DeliveryState::Delivered).await;
     assert_eq!(stage.delivery(id).await.attempts, 1, "not before the lease ends");
+
     stage.let_leases_end().await;
     let sent = stage.until(id, |d| d.state == DeliveryState::Delivered).await;
     assert_eq!(sent.attempts, 2);
@@ -78,6 +80,7 @@ async fn pause_extends_only_the_leases_that_end_in_it() {
         let id = stage.tell_one(channel, &opened(clock::new_id())).await;
         let until = wait_for(async || stage.lease(id).await).await;
         drop(running);
+
         for (from, holder, expected) in [
             (until, None, until),
             (Timestamp::UNIX_EPOCH, Some(clock::new_id()), until),
@@ -102,6 +105,7 @@ async fn two_notifiers_send_each_delivery_once_and_in_order() {
         let (channel, _) = stage.webhook(&receiver.url()).await;
         let _one = stage.run(QUICK);
         let _two = stage.run(QUICK);
+
         let mut ids = Vec::new();
         for _ in 0..30 {
             let incident = clock::new_id();
@@ -111,6 +115,7 @@ async fn two_notifiers_send_each_delivery_once_and_in_order() {
         for id in &ids {
             stage.until(*id, |d| d.state == DeliveryState::Delivered).await;
         }
+
         let received = receiver.received();
         let place = |id: &DeliveryId| {
             let places: Vec<usize> = (0..received.len())
@@ -136,16 +141,16 @@ async fn a_shutdown_marks_what_was_sent_and_gives_back_what_was_not() {
     let running = stage.run(QUICK);
     let sent = stage.tell_one(sending, &opened(clock::new_id())).await;
     let unsent = stage.tell_one(connecting, &opened(clock::new_id())).await;
-    wait_for(async || {
-        Some(()).filter(|()| receiver.received().len() == 1 && peer.connections() == 1)
-    })
-    .await;
+    wait_for(async || (receiver.received().len() == 1 && peer.connections() == 1).then_some(()))
+        .await;
+
     running.stop().await;
     let sent = stage.delivery(sent).await;
     assert!(sent.outcome_unknown && sent.state == DeliveryState::Pending);
     assert!(sent.last_error.unwrap().contains("shutdown"));
     let unsent = stage.delivery(unsent).await;
     assert_eq!((unsent.attempts, unsent.outcome_unknown), (0, false));
+
     let mut tx = stage.shared.store.read().await.unwrap();
     let held = tx
         .fetch_all("SELECT id FROM deliveries WHERE lease_until IS NOT NULL LIMIT 1", params![])
@@ -175,6 +180,7 @@ async fn an_end_tells_the_beginning_that_never_arrived() {
     let incident = clock::new_id();
     let first = stage.tell_one(channel, &opened(incident)).await;
     stage.until(first, |d| d.last_error.is_some()).await;
+
     let last = stage.tell_one(channel, &resolved(incident)).await;
     stage.until(last, |d| d.state == DeliveryState::Delivered).await;
     assert_eq!(stage.delivery(first).await.state, DeliveryState::Superseded);
@@ -191,10 +197,12 @@ async fn an_end_waits_for_a_beginning_that_may_have_arrived() {
     let incident = clock::new_id();
     let first = stage.tell_one(channel, &opened(incident)).await;
     stage.until(first, |d| d.last_error.is_some()).await;
+
     let last = stage.tell_one(channel, &resolved(incident)).await;
     let probe = stage.tell_one(channel, &opened(clock::new_id())).await;
     stage.until(probe, |d| d.state == DeliveryState::Delivered).await;
     assert_eq!(stage.delivery(last).await.attempts, 0);
+
     stage.let_time_pass().await;
     stage.until(last, |d| d.state == DeliveryState::Delivered).await;
     let types = receiver.types();
@@ -215,6 +223,7 @@ async fn a_replayed_letter_says_how_late_it_is_and_how_things_stand() {
     let mut tx = stage.shared.store.begin().await.unwrap();
     tx.execute(INCIDENT, params![stage.organisation, incident]).await.unwrap();
     tx.commit().await.unwrap();
+
     let _running = stage.run(QUICK);
     let id = stage.tell_one(channel, &opened(incident)).await;
     stage.until(id, |d| d.state == DeliveryState::Dead).await;
@@ -228,6 +237,7 @@ async fn a_replayed_letter_says_how_late_it_is_and_how_things_stand() {
     assert!(deliveries::replay(&mut tx, stage.organisation, id, now).await.unwrap());
     tx.commit().await.unwrap();
     stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+
     let data = receiver.received()[1].json()["data"].clone();
     assert_eq!(data["replayed"], true);
     assert!(data["late_by_seconds"].as_i64().unwrap() >= 7_200);
@@ -246,6 +256,7 @@ async fn a_channel_whose_rows_cannot_be_read_holds_up_no_other() {
     const BREAK: &str = "UPDATE deliveries SET kind = 'shouted', notice = '{}' WHERE id = $1";
     tx.execute(BREAK, params![bad]).await.unwrap();
     tx.commit().await.unwrap();
+
     let _running = stage.run(QUICK);
     let good = stage.tell_one(well, &opened(clock::new_id())).await;
     stage.until(good, |d| d.state == DeliveryState::Delivered).await;
@@ -264,6 +275,7 @@ async fn messages_that_follow_each_other_share_a_connection() {
     let url = format!("http://{}/", listener.local_addr().unwrap());
     let service = router.into_make_service_with_connect_info::<SocketAddr>();
     tokio::spawn(async { axum::serve(listener, service).await.unwrap() });
+
     let (channel, _) = stage.webhook(&url).await;
     for _ in 0..40 {
         stage.tell_one(channel, &opened(clock::new_id())).await;

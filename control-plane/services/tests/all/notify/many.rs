@@ -1,6 +1,8 @@
-//! Many incidents at once: every channel gets every change, once and in order.
+//! Stress test: with many concurrent incidents, every channel receives every event once and in
+//! order.
 //!
-//! `make test` takes a few; `make campaign NAME=notifications` as many as `HYPERVERGE_TEST_INCIDENTS` says.
+//! `make test` uses a small number of incidents. `make campaign NAME=notifications` uses
+//! `HYPERVERGE_TEST_INCIDENTS`.
 
 use crate::notify::providers::{Provider, providers};
 use crate::support::stage::{QUICK, Stage, notice, wait_for};
@@ -13,36 +15,38 @@ use std::collections::BTreeMap;
 
 const KINDS: [NoticeKind; 3] = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
 
-/// Before the numbers of an incident and its change; too long to stand in a link by chance.
+/// Prefix for the incident and event numbers in a message. Long enough not to occur in a link by
+/// chance.
 const MARK: &str = "changenumber";
 
-/// A number that a campaign sets.
+/// Reads a test size from an environment variable, falling back to `default`.
 pub(crate) fn wanted(name: &str, few: usize) -> usize {
     std::env::var(name).map_or(few, |text| text.parse().unwrap())
 }
 
-/// The change `event` of an incident, marked where every provider repeats it.
+/// Builds the notice for an incident event, with a marker in a field that every provider includes.
 fn change(incident: IncidentId, number: usize, event: usize) -> Notice {
     let mut notice = notice(incident, i64::try_from(event).unwrap() + 1, KINDS[event]);
     notice.target = Some(format!("{MARK}{number}e{event}"));
     notice
 }
 
-/// Which change of which incident a request tells.
+/// Extracts the incident number and event index from a request.
 fn notified(request: &Received, incidents: &BTreeMap<String, usize>) -> (usize, usize) {
     if let Some((_, rest)) = request.body.split_once(MARK) {
         let end = rest.find(|c: char| !c.is_ascii_alphanumeric()).unwrap();
         let (number, event) = rest[..end].split_once('e').unwrap();
         return (number.parse().unwrap(), event.parse().unwrap());
     }
-    // The end of a pager's alert has nothing but its key.
+
+    // Paging providers resolve an alert by key alone, so look for the incident ID instead.
     let text = format!("{} {}", request.line, request.body);
     let mut words = text.split(|c: char| !c.is_ascii_hexdigit() && c != '-');
     let known = words.find_map(|word| incidents.get(word)).copied();
     (known.unwrap_or_else(|| panic!("no number in {text}")), 2)
 }
 
-/// Whether it is a message of its own, not a change of the first one.
+/// Returns `true` if the request posts a new message rather than editing an earlier one.
 fn is_message(request: &Received) -> bool {
     !request.line.starts_with("PATCH") && !request.line.contains("update")
 }
@@ -75,16 +79,18 @@ async fn every_channel_gets_every_change_once_and_in_order() {
     let (mut receivers, mut channels) = (Vec::new(), Vec::new());
     for provider in providers() {
         let Provider { answer: (status, body), kind, .. } = provider;
-        // Each change may be followed by a change of the first message.
+        // Allow two requests per event, because a provider may also edit the original message.
         let receiver = Receiver::start(vec![Answer::Text(status, body); incidents * 6]).await;
         channels.push(stage.configured(provider.read(receiver.port)).await);
         receivers.push((kind, receiver));
     }
+
     let ids: Vec<IncidentId> = (0..incidents).map(|_| clock::new_id()).collect();
     let by_id = ids.iter().enumerate().map(|(number, id)| (id.to_string(), number)).collect();
     let began = clock::monotonic();
     for (batch, some) in ids.chunks(500).enumerate() {
-        // The end is known only after the beginning arrived, or one message would tell both.
+        // Wait for each event to be delivered, so that the opening and resolution aren't merged
+        // into one message.
         for event in 0..KINDS.len() {
             let notice =
                 |(index, id): (usize, &IncidentId)| change(*id, batch * 500 + index, event);
@@ -97,6 +103,7 @@ async fn every_channel_gets_every_change_once_and_in_order() {
         }
     }
     let took = began.elapsed();
+
     for (kind, receiver) in &receivers {
         let received = receiver.received();
         let mut next = vec![0; incidents];
@@ -107,6 +114,7 @@ async fn every_channel_gets_every_change_once_and_in_order() {
         }
         assert!(next.iter().all(|notified| *notified == KINDS.len()), "{kind}");
     }
+
     let deliveries = incidents * KINDS.len() * receivers.len();
     let rate = deliveries as f64 / took.as_secs_f64();
     println!("{incidents} incidents, {deliveries} notifications in {took:.1?}: {rate:.0}/s");

@@ -1,4 +1,5 @@
-//! Notification delivery to local HTTP receivers. Email and signature verification are in `tests/system/`.
+//! Tests notification delivery to local HTTP receivers. Email and signature verification are tested
+//! in `tests/system/`.
 
 mod dispatch;
 mod many;

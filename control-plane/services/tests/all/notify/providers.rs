@@ -1,4 +1,4 @@
-//! Chats, push messages and pagers, each against a receiver that answers as its provider does.
+//! Tests chat, push and paging channels against mock receivers that imitate each provider.
 
 use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
@@ -14,16 +14,16 @@ use serde_json::{Value, json};
 
 const HEADLINE: &str = "[DOWN] checkout-api: connection refused, 3 of 3 regions";
 
-/// What is particular to one provider.
+/// The configuration and expected request format for one provider.
 pub(crate) struct Provider {
     pub(crate) kind: ChannelKind,
-    /// With `URL` in place of the receiver's address.
+    /// The channel configuration, with `URL` as a placeholder for the receiver's URL.
     config: Value,
     line: &'static str,
     pub(crate) answer: (u16, &'static str),
-    /// Where the headline is.
+    /// JSON pointer to the headline in the request body.
     headline: &'static str,
-    /// Where the link to the incident is.
+    /// JSON pointer to the incident link in the request body.
     link: &'static str,
 }
 
@@ -159,7 +159,8 @@ fn text<'a>(message: &'a Value, place: &str) -> &'a str {
 
 fn assert_links_and_credentials(provider: &Provider, first: &Received) {
     let message = first.json();
-    // Links without an account, where the provider has none of its own.
+    // Messages include login-free acknowledge links, unless the provider has its own
+    // acknowledgement feature.
     let has_own = [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
     let has_links = message.to_string().contains("/acknowledge/");
     let is_custom = provider.kind == ChannelKind::Custom;
@@ -174,7 +175,8 @@ fn assert_links_and_credentials(provider: &Provider, first: &Received) {
     assert_eq!(message["topic"], topic);
 }
 
-/// `changes` are the requests that change the first message.
+/// Checks the messages that follow the opening. `edits` contains the requests that edit the
+/// original message.
 fn assert_later_messages(
     provider: &Provider,
     incident: IncidentId,
@@ -221,10 +223,11 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
         let incident = clock::new_id();
         let kinds = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
         for (number, kind) in (1..).zip(kinds) {
-            // What is known of the first message outlives a restart.
+            // Restart the notifier for each event, to check that the reference to the first message
+            // is persisted.
             let running = stage.run(QUICK);
             let mut notice = notice(incident, number, kind);
-            // An end without a recovery closes the alert too.
+            // Resolving an incident without a recovery must also close the alert.
             if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
                 notice.end = Some(EndFacts::from(End::Unrecovered(Ending::Deleted)).into());
             }
@@ -232,6 +235,7 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
             stage.until(id, |d| d.state == DeliveryState::Delivered).await;
             running.stop().await;
         }
+
         let is_change =
             |one: &Received| one.line.starts_with("PATCH") || one.line.contains("update");
         let (changes, received): (Vec<_>, Vec<_>) =
@@ -239,11 +243,12 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
         assert_eq!(received.len(), 3, "{}", provider.kind);
         assert_eq!(received[0].line, provider.line);
         let message = received[0].json();
-        // Discord shows a sign after a backslash as it is.
+        // Strip backslash escapes, which Discord doesn't display.
         let headline = text(&message, provider.headline).replace('\\', "");
         assert!(headline.starts_with(HEADLINE), "{message}");
         let link = text(&message, provider.link);
         assert!(link.contains("https://hv.example.com/incidents/7"), "{message}");
+
         let last = received[2].json();
         match provider.kind {
             ChannelKind::Pagerduty => {
@@ -269,7 +274,7 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
         let tested = &receiver.received()[received.len() + changes.len()..];
         let test = tested[0].json();
         assert!(text(&test, provider.headline).contains("TEST"), "{test}");
-        // It leaves no alert behind that a person would have to close.
+        // Test alerts are closed automatically, so that nobody has to close them by hand.
         let ends = [ChannelKind::Pagerduty, ChannelKind::Opsgenie].contains(&provider.kind);
         assert_eq!(tested.len(), if ends { 2 } else { 1 }, "{}", provider.kind);
     }
@@ -289,6 +294,7 @@ async fn texts_from_outside_mention_nobody_and_are_no_markup() {
         notice.regions[0].message = Some(hostile.into());
         let id = stage.tell_one(channel, &notice).await;
         stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+
         let message = receiver.received()[0].json();
         match provider.kind {
             ChannelKind::Discord => {
@@ -311,11 +317,11 @@ async fn texts_from_outside_mention_nobody_and_are_no_markup() {
                 let is_safe = ["@everyone", "<"].iter().all(|text| !message.contains(text));
                 assert!(is_safe && message.contains(r"\\*\\*a"), "{message}");
             }
-            // A text run is never read as markup; a text block is.
+            // Teams parses markup in a `TextBlock`, but never in a `TextRun`.
             ChannelKind::Teams => {
                 assert!(!message.to_string().contains("TextBlock\",\"text"), "{message}")
             }
-            // Plain text by contract, unless one asks for markup.
+            // The remaining providers treat messages as plain text unless markup is requested.
             _ => assert_eq!(message["markdown"], Value::Null),
         }
     }
@@ -357,6 +363,7 @@ async fn refusals_are_explained_and_final_ones_disable_the_channel() {
         let provider = providers().into_iter().find(|one| one.kind == kind).unwrap();
         let channel = stage.configured(provider.read(receiver.port)).await;
         let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+
         let tried = stage.until(id, |d| d.last_error.is_some()).await;
         let error = tried.last_error.clone().unwrap();
         assert!(error.contains(why), "{kind}: {error}");

@@ -1,4 +1,4 @@
-//! Providers that accept a request although nobody gets the message.
+//! Tests providers that accept a request even though the message is never delivered.
 
 use crate::support::stage::{QUICK, Stage, opened, resolved, widened};
 use hyperverge_control_base::clock;
@@ -49,6 +49,7 @@ async fn message_that_reaches_nobody_is_a_dead_letter_at_once() {
             Receiver::start(answers.iter().map(|(status, body)| Answer::Text(*status, body))).await;
         let channel = channel(&stage, *kind, config.clone(), &receiver).await;
         let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+
         let settled = stage.until(id, |it| it.settled_at.is_some()).await;
         assert_eq!(
             settled.state,
@@ -73,12 +74,14 @@ async fn opsgenie_alert_of_an_older_version_keeps_its_alias() {
     let mut tx = stage.shared.store.begin().await.unwrap();
     tx.execute("UPDATE deliveries SET revivals = NULL", params![]).await.unwrap();
     tx.commit().await.unwrap();
+
     let _running = stage.run(QUICK);
     let end = Notice { event_number: 3, ..resolved(incident) };
     for notice in [Notice { is_raised: true, ..widened(incident) }, end] {
         let id = stage.tell_one(channel, &notice).await;
         stage.until(id, |it| it.state == DeliveryState::Delivered).await;
     }
+
     let received = receiver.received();
     assert_eq!(received[0].json()["alias"], incident.to_string());
     for (request, action) in received[1..].iter().zip(["notes", "priority", "close"]) {
@@ -102,12 +105,14 @@ async fn nobody_is_reached_until_a_receiver_accepts_something() {
     };
     let (broken, working) =
         (Receiver::start(vec![Answer::status(500); 99]).await, Receiver::start([]).await);
+
     let id = stage.tell_one(stage.webhook(&broken.url()).await.0, &opened(clock::new_id())).await;
     stage.until(id, |it| it.last_error.is_some()).await;
     assert_eq!(
         [reaches_nobody(TimeDelta::ZERO).await, reaches_nobody(TimeDelta::from_secs(121)).await],
         [false, true]
     );
+
     let id = stage.tell_one(stage.webhook(&working.url()).await.0, &opened(clock::new_id())).await;
     stage.until(id, |it| it.state == DeliveryState::Delivered).await;
     assert!(!reaches_nobody(TimeDelta::from_secs(121)).await);
@@ -121,6 +126,7 @@ async fn late_opening_opens_no_alert_that_is_over() {
             resolved_at, last_event, paged)
         VALUES ($1, $2, 'monitor', '1', 'shop', 'resolved', 'down', 'global', 'critical',
             'x', '[]', 1, 2, 1767323770000, 2, TRUE)";
+
     let mut sent = Vec::new();
     for (kind, config, end) in [
         (ChannelKind::Pagerduty, json!({ "routing_key": "k" }), r#""event_action":"resolve""#),
@@ -131,10 +137,12 @@ async fn late_opening_opens_no_alert_that_is_over() {
         let channel = channel(&stage, kind, config, &receiver).await;
         sent.push((stage.tell_one(channel, &opened(incident)).await, receiver, end));
     }
+
     let mut tx = stage.shared.store.begin().await.unwrap();
     tx.execute(INCIDENT, params![stage.organisation, incident]).await.unwrap();
     tx.execute("UPDATE deliveries SET created_at = created_at - 7200000", params![]).await.unwrap();
     tx.commit().await.unwrap();
+
     let _running = stage.run(QUICK);
     for (id, receiver, end) in sent {
         stage.until(id, |it| it.state == DeliveryState::Delivered).await;

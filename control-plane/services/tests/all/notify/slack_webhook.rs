@@ -1,4 +1,4 @@
-//! The `slack_webhook` channel against a receiver that answers as Slack does.
+//! Tests the `slack_webhook` channel against a mock Slack server.
 
 use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
@@ -17,7 +17,7 @@ async fn slack(answers: &[(u16, &'static str)]) -> (Receiver, String) {
     (receiver, url)
 }
 
-/// The texts of a message's blocks, from top to bottom.
+/// Returns the text of each block in a message, in order.
 fn texts(message: &Value) -> Vec<&str> {
     let blocks = message["blocks"].as_array().unwrap().iter();
     let text = blocks.map(|block| block.get("text").unwrap_or(&block["elements"][0]));
@@ -38,6 +38,7 @@ async fn each_notice_is_a_message_that_explains_itself() {
         let id = stage.tell_one(channel, &notice(incident, number, kind)).await;
         stage.until(id, |d| d.state == DeliveryState::Delivered).await;
     }
+
     let received = receiver.received();
     assert_eq!(received.len(), 3);
     assert_eq!(received[0].line, format!("POST {PATH} HTTP/1.1"));
@@ -87,6 +88,7 @@ async fn texts_from_outside_mention_nobody_and_link_nowhere() {
     notice.regions[0].message = Some(hostile.into());
     let id = stage.tell_one(channel, &notice).await;
     stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+
     let message = receiver.received()[0].json();
     let safe = "&lt;!channel&gt; &lt;@U0123&gt; &lt;https://example.org|click&gt; *a* &amp; b";
     for (index, text) in texts(&message).into_iter().enumerate() {
@@ -148,7 +150,8 @@ async fn a_message_over_slacks_rate_waits_as_long_as_slack_asks() {
     let asked = stage.until(id, |d| d.last_error.is_some()).await;
     assert!(asked.next_at >= asked.created_at + TimeDelta::from_secs(30));
     running.stop().await;
-    // The pause itself is kept by the notifier that was asked.
+
+    // Restart the notifier, because it keeps the channel's backoff in memory.
     let _running = stage.run(QUICK);
     stage.let_time_pass().await;
     stage.until(id, |d| d.state == DeliveryState::Delivered).await;
@@ -169,6 +172,7 @@ async fn a_test_message_says_that_nothing_is_wrong() {
     assert_eq!(texts[1], "<http://127.0.0.1:4000/|Open HyperVerge>");
     assert!(texts[2].contains("Nothing is wrong"), "{message}");
     assert_eq!(message["unfurl_links"], json!(false));
+
     let refused = send_test(&stage.shared, &channel).await.unwrap();
     let why = "the webhook was deleted in Slack (Slack answered no_service)";
     assert_eq!(refused[0].error.as_deref(), Some(why));

@@ -1,4 +1,4 @@
-//! Proxies, logins, and the requests of providers that differ from the others.
+//! Tests proxies, authentication and provider-specific request formats.
 
 use crate::support::stage::{QUICK, Stage, deliver, opened, resolved};
 use hyperverge_control_base::clock;
@@ -29,6 +29,7 @@ async fn proxy_gets_every_request_but_those_of_no_proxy() {
     let [request] = proxy.received().try_into().unwrap();
     assert_eq!(request.line, format!("POST {} HTTP/1.1", receiver.url()));
     assert_eq!(request.header("proxy-authorization"), "Basic YW5uOnBAc3M=");
+
     stage.configure(|settings| settings.egress.no_proxy = vec!["127.0.0.0/8".into()]);
     deliver(&stage, hook, &opened(clock::new_id())).await;
     let [direct] = receiver.received().try_into().unwrap();
@@ -66,6 +67,7 @@ async fn twilio_calls_for_an_outage_and_writes_for_its_end() {
     deliver(&stage, phone, &Notice { summary: "a <Dial>1</Dial> & b".into(), ..opened(incident) })
         .await;
     deliver(&stage, phone, &resolved(incident)).await;
+
     let [call, sms] = twilio.received().try_into().unwrap();
     assert_eq!(call.line, "POST /2010-04-01/Accounts/AC1/Calls.json HTTP/1.1");
     assert_eq!(call.header("authorization"), "Basic QUMxOnQ=");
@@ -86,6 +88,7 @@ async fn discord_forum_gets_one_post_for_an_incident() {
     let (_running, incident) = (stage.run(QUICK), clock::new_id());
     deliver(&stage, forum, &opened(incident)).await;
     deliver(&stage, forum, &resolved(incident)).await;
+
     let [post, end, edit] = discord.received().try_into().unwrap();
     assert_eq!(post.json()["thread_name"], "checkout-api: connection refused, 3 of 3 regions");
     assert_eq!(end.line, "POST /api/webhooks/1/a?wait=true&thread_id=77 HTTP/1.1");

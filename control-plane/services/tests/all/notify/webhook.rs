@@ -1,4 +1,4 @@
-//! The webhook channel against receivers that behave and that do not.
+//! Tests the webhook channel against well-behaved and misbehaving receivers.
 
 use crate::support::stage::{QUICK, Stage, notice, opened};
 use hyperverge_control_base::clock;
@@ -21,12 +21,14 @@ async fn failures_are_tried_again_under_the_same_id_until_it_is_taken() {
     assert!(failed.next_at >= failed.created_at + TimeDelta::from_secs(5), "by the schedule");
     assert!(stage.channel(channel).await.failing_since.is_some());
     assert!(!failed.outcome_unknown, "it was answered");
+
     stage.let_time_pass().await;
     let unknown = stage.until(id, |d| d.attempts == 2 && d.next_at > Timestamp::UNIX_EPOCH).await;
     assert!(unknown.outcome_unknown, "sent, and nobody said");
     stage.let_time_pass().await;
     let again = stage.until(id, |d| d.attempts == 3 && d.next_at > Timestamp::UNIX_EPOCH).await;
     assert!(again.outcome_unknown, "the second attempt may still have arrived");
+
     stage.let_time_pass().await;
     stage.until(id, |d| d.state == DeliveryState::Delivered).await;
     assert_eq!(stage.channel(channel).await.failing_since, None);
@@ -49,6 +51,7 @@ async fn a_receiver_that_asks_for_quiet_gets_it_for_all_its_notices() {
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     let asked = stage.until(id, |d| d.last_error.is_some()).await;
     assert!(asked.next_at >= asked.created_at + TimeDelta::from_mins(5));
+
     let held = stage.tell_one(channel, &opened(clock::new_id())).await;
     let free = stage.tell_one(elsewhere, &opened(clock::new_id())).await;
     stage.until(free, |d| d.state == DeliveryState::Delivered).await;
@@ -66,6 +69,7 @@ async fn gone_switches_the_channel_off_and_what_follows_is_a_dead_letter() {
     stage.until(id, |d| d.state == DeliveryState::Dead).await;
     let disabled = stage.channel(channel).await.disabled;
     assert_eq!(disabled.as_deref(), Some("answered 410 Gone"));
+
     let later = stage.tell_one(channel, &opened(clock::new_id())).await;
     let buried = stage.until(later, |d| d.state == DeliveryState::Dead).await;
     let why = "the channel is disabled: answered 410 Gone";
@@ -139,6 +143,7 @@ async fn a_body_stays_under_20_kb_however_much_there_is_to_say() {
             ..long.regions[0].clone()
         })
         .collect();
+
     let id = stage.tell_one(channel, &long).await;
     stage.until(id, |d| d.state == DeliveryState::Delivered).await;
     let received = receiver.received();
