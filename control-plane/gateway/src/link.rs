@@ -1,30 +1,32 @@
-//! The gateway: agents connect over QUIC or WebSocket with raw public keys, enrol, and hold a session.
+//! Accepts agent connections over QUIC or WebSocket, authenticates them by raw public key, and
+//! handles enrolment and sessions.
 //!
-//! | file | does |
+//! | Module | Purpose |
 //! |---|---|
-//! | `endpoint` | listens on UDP, and limits what one client may use |
-//! | `entrance` | takes WebSockets from the HTTP listener |
-//! | `connection` | gives both transports the same form |
-//! | `tls` | takes any valid RFC 7250 key; the database decides whether it is enrolled |
-//! | `frames` | reads and writes the frames of a stream |
-//! | `arrival` | handles the first frame: an enrolment or a Hello |
-//! | `enrolment`, `throttle` | turn a token into an agent, once |
-//! | `agent_keys` | finds the agent of a key, and takes its next key |
-//! | `admission` | turns a Hello into a session, or refuses it |
-//! | `ahead` | handles agents that know more than the database, after a restore |
-//! | `session` | runs one agent's session: reads frames and answers them in order |
-//! | `set_delivery`, `addresses` | repeat a set until it is accepted, and say where the gateways are |
-//! | `contact` | sends agents away while the database is lost |
-//! | `registry` | lists the sessions of this gateway |
-//! | `reports` | writes the heartbeats of all sessions, once a second |
-//! | `rounds` | reads revocations and newer sets, once a second |
-//! | `clock` | keeps control-plane time between two queries |
-//! | `refusal` | builds the refusals that agents receive |
-//! | `input` | checks what an agent says about itself |
-//! | `reset` | lets agents notice at once that the gateway has restarted |
+//! | `endpoint` | Listens on UDP and enforces per-client resource limits |
+//! | `entrance` | Receives WebSockets from the HTTP listener |
+//! | `connection` | Abstracts over the two transports |
+//! | `tls` | Accepts any valid RFC 7250 key; enrolment is checked in the database |
+//! | `frames` | Reads and writes frames on a stream |
+//! | `arrival` | Dispatches the first frame: an enrolment request or a `Hello` |
+//! | `enrolment`, `throttle` | Exchange a token for an agent identity, exactly once |
+//! | `agent_keys` | Looks up agents by key and handles key rotation |
+//! | `admission` | Starts a session from a `Hello`, or rejects it |
+//! | `ahead` | Reconciles agents that are ahead of a restored database |
+//! | `session` | Reads one agent's frames and responds in order |
+//! | `set_delivery` | Resends an assignment set until it is accepted |
+//! | `addresses` | Advertises the gateway addresses |
+//! | `contact` | Disconnects agents while the database is unreachable |
+//! | `registry` | Tracks this gateway's sessions |
+//! | `reports` | Writes the heartbeats from all sessions once per second |
+//! | `rounds` | Polls for revocations and new assignment sets once per second |
+//! | `clock` | Tracks control plane time between database queries |
+//! | `refusal` | Builds the rejections sent to agents |
+//! | `input` | Validates agent-supplied metadata |
+//! | `reset` | Lets agents detect a gateway restart immediately |
 //!
-//! A gateway keeps no state that another replica needs. Enrolled agents, newest sets and newest
-//! sessions are in the database, which every replica reads once a second.
+//! A gateway holds no state that other replicas need. Enrolled agents and their latest assignment
+//! sets and sessions are stored in the database, which every replica polls once per second.
 
 mod addresses;
 mod admission;
@@ -58,9 +60,9 @@ use futures_util::future::BoxFuture;
 use hyperverge_protocol::wire::{Envelope, control_frame};
 use std::sync::Arc;
 
-/// Takes a batch and answers after the commit, with `Acknowledged` or `Refusal`.
+/// A callback that stores a batch and resolves to `Acknowledged` or `Refusal` after the commit.
 ///
-/// The server passes [`crate::ingest`]. The batches of one session are submitted in the order in
-/// which they arrived.
+/// The server implements this with [`crate::ingest`]. Each session submits its batches in arrival
+/// order.
 pub type Submit =
     Arc<dyn Fn(BatchSource, Envelope) -> BoxFuture<'static, control_frame::Body> + Send + Sync>;

@@ -1,12 +1,12 @@
-//! Quarantines an agent whose key two hosts seem to use.
+//! Quarantines agents whose key appears to be in use on two hosts.
 
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::warn;
 
-/// Stores the state and logs it. The scheduler then opens the agent's incident, and the gateways
-/// end its sessions.
+/// Marks the agent as quarantined and logs the change. The scheduler then opens an incident for the
+/// agent, and the gateways close its sessions.
 pub(crate) async fn quarantine(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,5 +1,7 @@
-//! Finds the first results of assignments, which decide whether their region has a vote. Also
-//! finds agents that begin or cease to refuse a monitor.
+//! Tracks whether agents are able to run their assignments.
+//!
+//! An assignment's first results determine whether its region gets a vote. This module also detects
+//! when an agent starts or stops rejecting a monitor.
 
 use hyperverge_control_core::correlation::{CheckReport, shows_ability};
 use hyperverge_control_core::ids::MonitorId;
@@ -8,16 +10,20 @@ use hyperverge_control_store::assignments::HeldAssignment;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
 
-/// What the checks of a batch show that is not stored yet.
+/// Changes that a batch reveals in an agent's ability to run its assignments.
+///
+/// All maps are keyed by monitor ID and revision.
 #[derive(Debug, Default)]
 pub(super) struct NewAbilities {
-    /// Assignments without a check that succeeded or failed, and whether they have refused one.
+    /// Assignments with no successful or failed check yet. The value is `true` if the agent has
+    /// rejected a check.
     unproven: BTreeMap<(MonitorId, i64), bool>,
-    /// By monitor and revision: when the first such check started, or `None` for a refusal.
+    /// Start time of each assignment's first successful or failed check, or `None` if the agent
+    /// rejected the check.
     pub(super) shown: BTreeMap<(MonitorId, i64), Option<Timestamp>>,
-    /// Assignments with a stored refusal, and whether it is current.
+    /// Assignments with a stored rejection. The value is `true` if the rejection is still current.
     refused: BTreeMap<(MonitorId, i64), bool>,
-    /// By monitor and revision: whether the agent refuses it, where that is new.
+    /// Assignments that the agent has started (`true`) or stopped (`false`) rejecting.
     pub(super) refusals: BTreeMap<(MonitorId, i64), bool>,
 }
 
@@ -41,6 +47,7 @@ impl NewAbilities {
             }
             _ => {}
         }
+
         let Some(has_refused) = self.unproven.get(&key) else { return };
         match is_able {
             Some(true) => {

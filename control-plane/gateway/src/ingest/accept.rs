@@ -1,4 +1,4 @@
-//! Checks the rows of a batch against the agent's assignments and orders.
+//! Validates a batch's rows against the agent's assignments and confirmation orders.
 
 use super::abilities::NewAbilities;
 use super::redact::redacted;
@@ -35,6 +35,7 @@ pub(super) async fn accept(
     let validator =
         RowValidator::new(assigned, ordered, sealed.stays_undated().then_some(boot), now);
     let dating = sealed.dating_boot();
+
     let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), refused: 0 };
     let mut first = None;
     accepted.rows.reserve(batch.rows.len());
@@ -58,7 +59,9 @@ pub(super) async fn accept(
             }
         }
     }
-    // Undated ranges have no times. The record takes their slots as unknown anyway.
+
+    // Skip the missed ranges of an undated batch, because they have no timestamps. The verdict
+    // history treats their slots as unknown anyway.
     for range in batch.missed.iter().filter(|_| dating.is_none()) {
         match validator.missed(range) {
             Ok(fit) => {
@@ -74,19 +77,21 @@ pub(super) async fn accept(
             }
         }
     }
+
     if let Some(rejected) = first {
         warn!(
             agent = source.agent_id, lane = ?sealed.lane, number = sealed.number,
             refused = accepted.refused, first = %rejected, "rows refused"
         );
     }
+
     let agent = (source.region_id, source.agent_id.as_str());
     votes::note_abilities(tx, source.organisation_id, agent, &abilities.shown).await?;
     assignments::note_refusals(tx, source.organisation_id, agent, &abilities.refusals).await?;
     Ok(accepted)
 }
 
-/// The confirmation checks that rows of this batch answer, if this agent was asked for them.
+/// Loads the confirmation orders that the batch's rows refer to, if they were issued to this agent.
 async fn ordered(
     tx: &mut Tx,
     sealed: &Sealed,
@@ -98,6 +103,7 @@ async fn ordered(
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let (organisation_id, region_id) = (source.organisation_id, source.region_id);
     let ids = ids.into_iter().collect();
     confirmations::ordered(tx, organisation_id, region_id, &source.agent_id, ids).await

@@ -1,4 +1,4 @@
-//! Decides by its number what becomes of each batch of a group.
+//! Uses sequence numbers to decide whether each batch is new, a duplicate or out of order.
 
 use super::reports::GroupReports;
 use super::sealed::Sealed;
@@ -10,7 +10,7 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::wire::RefusalCode;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What happened to a batch, once the transaction is committed.
+/// The outcome of a batch, which becomes final when the transaction commits.
 #[derive(Debug)]
 pub(super) enum Settled {
     Stored(BatchOutcome),
@@ -20,7 +20,7 @@ pub(super) enum Settled {
 }
 
 impl Settled {
-    /// The answer for the sender.
+    /// Converts the outcome into the result returned to the sender.
     pub(super) fn answer(self) -> Answer {
         match self {
             Self::Stored(outcome) | Self::Again(outcome) => Ok(outcome),
@@ -29,10 +29,10 @@ impl Settled {
     }
 }
 
-/// Stores the batches under their numbers and adds their results to `reports`. Commit the
-/// transaction after a refusal too, because it may quarantine the agent.
+/// Stores the new batches in `group` and adds their results to `reports`.
 ///
-/// Each pass takes the first remaining batch of every agent, and stores them together.
+/// Each pass stores the first remaining batch from every agent in bulk. The caller must commit even
+/// if a batch is rejected, because a rejection may quarantine the agent.
 pub(super) async fn batches(
     tx: &mut Tx,
     group: Vec<&Sealed>,
@@ -46,6 +46,7 @@ pub(super) async fn batches(
         let pass: Vec<_>;
         (pass, remaining) =
             remaining.into_iter().partition(|(_, it)| agent_ids.insert(it.source.agent_id.clone()));
+
         let lanes = agents::lock_lanes(tx, Vec::from_iter(agent_ids)).await?;
         let (mut places, mut new) = (Vec::new(), Vec::new());
         for (place, sealed) in pass {
@@ -57,6 +58,7 @@ pub(super) async fn batches(
                 new.push((sealed, lane.and_then(|lane| lane.content_version)));
             }
         }
+
         let stored = write::batches(tx, &new, reports, now).await?;
         for ((place, (sealed, _)), batch) in places.into_iter().zip(new).zip(stored) {
             settled.insert(place, Settled::Stored(outcome(sealed, &batch)));
@@ -65,7 +67,8 @@ pub(super) async fn batches(
     Ok(settled.into_values().collect())
 }
 
-/// Returns `None` for the batch that the lane expects.
+/// Returns the outcome for a duplicate or rejected batch, or `None` if the batch is next in its
+/// lane and should be stored.
 async fn settle_unless_next(
     tx: &mut Tx,
     sealed: &Sealed,
@@ -78,10 +81,13 @@ async fn settle_unless_next(
     if let Some(refusal) = barred(lane.state) {
         return Ok(Some(Settled::Refused(refusal)));
     }
-    // The newer session has learnt the next numbers. An agent without its spool gives them to other batches.
+
+    // Reject batches from a superseded session. The newer session has already been told the next
+    // batch numbers, and an agent that lost its spool would use them for different batches.
     if lane.session_id != sealed.source.session_id {
         return Ok(Some(Settled::Refused(IngestRefusal::busy("the agent has a newer session"))));
     }
+
     let number = sealed.stored_number();
     if number < lane.next_number {
         return again(tx, sealed).await.map(Some);
@@ -104,11 +110,12 @@ fn barred(state: AgentState) -> Option<IngestRefusal> {
     Some(IngestRefusal::new(code, message).fatal())
 }
 
-/// Answers a batch whose number is already stored.
+/// Handles a batch whose number is already stored, quarantining the agent if the content differs.
 async fn again(tx: &mut Tx, sealed: &Sealed) -> Result<Settled, StoreError> {
     let (source, lane) = (&sealed.source, sealed.stored_lane());
     let (organisation_id, agent_id) = (source.organisation_id, source.agent_id.as_str());
     let number = sealed.stored_number();
+
     let known = agents::find_batch(tx, organisation_id, agent_id, lane, number).await?;
     match known {
         Some(batch) if batch.payload_hash != sealed.payload_hash => {
@@ -119,7 +126,7 @@ async fn again(tx: &mut Tx, sealed: &Sealed) -> Result<Settled, StoreError> {
             Ok(Settled::Refused(refusal.fatal()))
         }
         Some(batch) => Ok(Settled::Again(outcome(sealed, &batch))),
-        // The batch is older than the stored records, but its number shows that it was stored.
+        // The batch predates the retained batch records, but its number shows that it was stored.
         None => Ok(Settled::Again(BatchOutcome {
             lane: sealed.lane,
             number: sealed.number,

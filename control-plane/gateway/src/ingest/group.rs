@@ -1,5 +1,6 @@
-//! Commits waiting batches in groups. The next group gathers during a commit, so groups grow with
-//! the load.
+//! Group commit for result batches.
+//!
+//! The next group accumulates while the current one commits, so groups grow with the load.
 
 use super::commit::{self, Settled};
 use super::lanes::WaitingBatches;
@@ -20,7 +21,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-/// The pause before a transaction that met a conflict is tried again.
+/// Delay before retrying a transaction after a conflict.
 const PAUSE: Duration = Duration::from_millis(20);
 
 pub(super) async fn run(
@@ -34,7 +35,7 @@ pub(super) async fn run(
             let first = tokio::select! {
                 biased;
                 () = stop.cancelled(), if !queue.is_closed() => {
-                    // Batches that are already queued are still stored and answered.
+                    // Stop accepting batches, but finish processing those already queued.
                     queue.close();
                     continue;
                 }
@@ -46,6 +47,7 @@ pub(super) async fn run(
         if stop.is_cancelled() {
             queue.close();
         }
+
         lanes.fill_from(&mut queue);
         let began = clock::monotonic();
         store(&shared, lanes.next_group()).await;
@@ -53,15 +55,17 @@ pub(super) async fn run(
     }
 }
 
-/// Commits the group and answers it. If that fails, commits batch by batch.
+/// Commits a group and responds to each batch. On failure, falls back to committing the batches
+/// individually.
 async fn store(shared: &Shared, mut group: Vec<Waiting>) {
-    // All replicas write rows in the same order, so they rarely deadlock. The sort keeps the
-    // batches of a lane in order.
+    // Sort so that all replicas write rows in the same order, which makes deadlocks rare. The sort
+    // is stable, so each lane's batches stay in order.
     group.sort_by(|a, b| {
         let key = |w: &Waiting| (w.sealed.source.organisation_id, w.sealed.stored_lane());
         let agents = a.sealed.source.agent_id.cmp(&b.sealed.source.agent_id);
         agents.then_with(|| key(a).cmp(&key(b)))
     });
+
     let failed = match attempt(shared, &group).await {
         Ok(answers) => return answer(group, answers),
         Err(failed) => failed,
@@ -70,6 +74,7 @@ async fn store(shared: &Shared, mut group: Vec<Waiting>) {
         report(&failed);
         return refuse(group, &failed);
     }
+
     warn!(batches = group.len(), "a group was not stored; trying batch by batch");
     for waiting in group {
         let alone = [waiting];
@@ -83,7 +88,7 @@ async fn store(shared: &Shared, mut group: Vec<Waiting>) {
     }
 }
 
-/// Why nothing was stored.
+/// An error that prevented a group from being committed.
 #[derive(Debug, thiserror::Error)]
 enum Failed {
     #[error("cannot start a database transaction")]
@@ -122,15 +127,18 @@ async fn transact(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Fai
         reports.checks = StoredChecks::new(shared.spans.get());
         let batches = group.iter().map(|waiting| &waiting.sealed).collect();
         let answers = commit::batches(&mut tx, batches, &mut reports, now).await?;
+
         let wait = shared.settings().correlator.group_wait_ms();
         let mut checks = std::mem::take(&mut reports.checks);
         let (turned, confirmed) = reports.correlate(&mut tx, wait, now).await?;
         checks.connect(&mut tx, &turned.events).await?;
+
         tx.commit().await?;
         checks.export(shared.spans.get(), began.elapsed());
         Ok((answers, turned, confirmed))
     };
     let (settled, turned, confirmed) = stored.await.map_err(Failed::Within)?;
+
     shared.metrics.ingest_commit_duration_seconds.observe(began.elapsed().as_secs_f64());
     count(shared, group, &settled);
     tell(shared, &turned);
@@ -147,6 +155,7 @@ fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
             Settled::Refused(refusal) => refusal.0.code().as_str_name(),
         };
         metrics.ingest_batches_total.with_label_values(&[became]).inc();
+
         let Settled::Stored(outcome) = settled else { continue };
         let rows = [
             (Stored::Stored, outcome.stored),
@@ -156,6 +165,7 @@ fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
         for (word, count) in rows {
             metrics.ingest_rows_total.with_label_values(&[word]).inc_by(u64::from(count));
         }
+
         for row in &waiting.sealed.batch.rows {
             let word = labels::outcome(row.outcome());
             metrics.monitor_checks_executed_total.with_label_values(&[word]).inc();
@@ -169,7 +179,7 @@ fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
     }
 }
 
-/// Counts changes and wakes the correlator if somebody may have to be notified.
+/// Records evaluation metrics, and wakes the correlator if a notification may be needed.
 pub(crate) fn tell(shared: &Shared, turned: &EvaluationSummary) {
     turned.count(&shared.metrics);
     if turned.intents > 0 {
@@ -177,8 +187,8 @@ pub(crate) fn tell(shared: &Shared, turned: &EvaluationSummary) {
     }
 }
 
-/// Counts confirmation checks. Wakes the task that signs new ones, and the correlator when a round
-/// has all its answers.
+/// Records confirmation metrics. Wakes the signing task if checks were requested, and the
+/// correlator if a round has completed.
 fn tell_confirmed(shared: &Shared, confirmed: &Confirmed) {
     shared.metrics.bursts_asked_total.inc_by(confirmed.asked);
     for (reason, times) in &confirmed.skipped {
@@ -194,7 +204,7 @@ fn tell_confirmed(shared: &Shared, confirmed: &Confirmed) {
 
 fn answer(group: impl IntoIterator<Item = Waiting>, answers: Vec<Answer>) {
     for (waiting, answer) in group.into_iter().zip(answers) {
-        // If the session is gone, the agent sends the batch again in its next one.
+        // If the session has closed, the agent resends the batch when it reconnects.
         let _gone = waiting.answer.send(answer);
     }
 }

@@ -1,4 +1,4 @@
-//! Chooses the batches of the next commit: new results first, and a part of the backlog.
+//! Selects the batches for the next commit: live results first, then part of the backlog.
 
 use super::Waiting;
 use crate::limits::{
@@ -10,11 +10,11 @@ use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Batches that wait for a commit. Each lane keeps its order.
+/// Batches waiting to be committed, in one FIFO queue per lane.
 pub(super) struct WaitingBatches {
     live: VecDeque<Waiting>,
     backlog: VecDeque<Waiting>,
-    /// How much the next commit takes from each lane.
+    /// Weighted number of rows that the next commit takes from each lane.
     most_weight: usize,
 }
 
@@ -23,8 +23,11 @@ impl WaitingBatches {
         Self { live: VecDeque::new(), backlog: VecDeque::new(), most_weight: INGEST_GROUP_ROWS }
     }
 
-    /// Keeps commits short, because heartbeats and notifications wait for their locks. Successes
-    /// cost as much as failures while monitors recover.
+    /// Adapts the group size to the duration of the last commit.
+    ///
+    /// Commits must stay short because heartbeats and notifications wait for their locks. Fixed
+    /// weights aren't enough, since successes cost as much as failures while monitors are
+    /// recovering.
     pub(super) fn note_commit(&mut self, took: Duration) {
         let next =
             if took > INGEST_SLOW_COMMIT { self.most_weight / 2 } else { self.most_weight * 5 / 4 };
@@ -42,7 +45,8 @@ impl WaitingBatches {
         }
     }
 
-    /// Takes what has arrived, up to a limit.
+    /// Receives batches from `queue` until it is empty or `INGEST_QUEUE_CAPACITY` batches are
+    /// pending.
     pub(super) fn fill_from(&mut self, queue: &mut mpsc::Receiver<Waiting>) {
         while self.live.len() + self.backlog.len() < INGEST_QUEUE_BATCHES {
             let Ok(next) = queue.try_recv() else { return };
@@ -50,7 +54,9 @@ impl WaitingBatches {
         }
     }
 
-    /// A backlog always gets its part, so that it ends under any load.
+    /// Removes and returns the next group to commit.
+    ///
+    /// Every group includes part of the backlog, so that the backlog drains under any load.
     pub(super) fn next_group(&mut self) -> Vec<Waiting> {
         let mut group = take(&mut self.live, usize::MAX, self.most_weight);
         let live_rows = group.iter().map(|it| it.sealed.batch.rows.len()).sum();

@@ -1,4 +1,5 @@
-//! Counts the results of outages that only go on, without loading their monitors and incidents.
+//! A fast path that counts repeated failures during an outage without loading monitors or
+//! incidents.
 
 use super::reports::ReportsByMonitor;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -7,7 +8,8 @@ use hyperverge_control_store::states::{self, MonitorState, Place};
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeMap;
 
-/// Locks these monitors, and stores the reports that are no news. Returns the other monitors.
+/// Locks the monitors and stores any reports that only repeat an ongoing outage. Returns the
+/// remaining monitors, which need a full evaluation.
 pub(super) async fn lock_changing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -20,12 +22,14 @@ pub(super) async fn lock_changing(
         lasting.extend(outage.map(|outage| (state.monitor_id, outage)));
         locked.push(state);
     }
+
     for (region_id, reported) in by_region {
         let ids: Vec<MonitorId> =
             reported.keys().map(|(id, _)| *id).filter(|id| lasting.contains_key(id)).collect();
         if ids.is_empty() {
             continue;
         }
+
         let mut stored = states::rows_in(tx, organisation_id, region_id, ids).await?;
         for (&(monitor_id, revision), reports) in reported {
             let Some(outage) = lasting.remove(&monitor_id) else { continue };
@@ -39,7 +43,9 @@ pub(super) async fn lock_changing(
             }
         }
     }
-    // After news from one region, the evaluation counts the reports of all regions.
+
+    // If any region reported a change, drop the monitor's updates: the full evaluation counts the
+    // reports from all of its regions.
     rows.retain(|(place, ..)| lasting.contains_key(&place.monitor_id));
     states::repeat_rows(tx, organisation_id, rows).await?;
     locked.retain(|state| !lasting.contains_key(&state.monitor_id));

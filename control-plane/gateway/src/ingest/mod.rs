@@ -1,28 +1,28 @@
-//! Step 4: stores the rows of signed batches, each once.
+//! Stores the results in signed batches exactly once (step 4 in `ARCHITECTURE.md`).
 //!
-//! | file | does |
+//! | Module | Purpose |
 //! |---|---|
-//! | `sealed` | opens an envelope and checks signature, agent and limits |
-//! | `commit` | locks the lanes, and finds the batches that are new |
-//! | `accept` | asks `hyperverge_control_core::results` which rows are accepted |
-//! | `write` | stores the new batches together |
-//! | `reports` | takes steps 5 and 6 for the results of the group, in the same transaction |
-//! | `abilities` | finds the first results of assignments, which give their region a vote |
-//! | `lasting` | counts failures that are no news |
-//! | `group` | commits waiting batches together, and answers them |
+//! | `verify` | Checks an envelope's signature, agent ID and size |
+//! | `commit` | Locks the lanes and identifies new batches |
+//! | `accept` | Validates rows using `hyperverge_control_core::results` |
+//! | `write` | Inserts new batches in bulk |
+//! | `reports` | Updates verdicts and incidents (steps 5 and 6) in the same transaction |
+//! | `abilities` | Detects an assignment's first result, which gives its region a vote |
+//! | `ongoing_outages` | Counts failures that only repeat a known outage |
+//! | `group` | Commits queued batches together and sends the responses |
 //!
-//! A batch is answered only after the commit, which locks the agent's lane:
+//! The transaction locks the agent's lane, and the response is sent only after it commits:
 //!
-//! | number of the batch | answer |
+//! | Batch number | Response |
 //! |---|---|
-//! | the next one | stored and acknowledged |
-//! | already stored | acknowledged again, and not stored twice |
-//! | already stored with other content | refused, and the agent is quarantined |
-//! | any, from a session that a newer one has replaced | refused as busy |
-//! | too high | refused with the expected number |
+//! | Next in sequence | Stored and acknowledged |
+//! | Already stored | Acknowledged again, but not stored twice |
+//! | Already stored with different content | Rejected, and the agent is quarantined |
+//! | Any, from a superseded session | Rejected as busy |
+//! | Too high | Rejected with the expected number |
 //!
-//! If a group fails, it is tried again and then batch by batch, so one bad batch does not delay the
-//! others. A batch that cannot be stored is refused as busy, and the agent keeps it.
+//! A failed group is retried, and then committed one batch at a time so that a bad batch doesn't
+//! delay the others. A batch that can't be stored is rejected as busy, and the agent keeps it.
 
 mod abilities;
 mod accept;
@@ -50,11 +50,12 @@ use tokio_util::sync::CancellationToken;
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 use sealed::Sealed;
 
-/// The agent that sent a batch. Everything comes from its enrolled key, never from the batch.
+/// The agent that sent a batch. Its identity is derived from its enrolled key, never from the
+/// batch.
 #[derive(Debug, Clone)]
 pub struct Source {
     pub organisation_id: OrganisationId,
-    /// 64 hexadecimal digits.
+    /// The agent's ID, as 64 hexadecimal digits.
     pub agent_id: String,
     pub region_id: RegionId,
     pub public_key: VerifyingKey,
@@ -63,16 +64,16 @@ pub struct Source {
     pub session_id: Option<AgentSessionId>,
 }
 
-/// A stored batch.
+/// The result of storing a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchOutcome {
     pub lane: Lane,
     pub number: u64,
-    /// Rows that were stored.
+    /// Number of rows stored.
     pub stored: u32,
-    /// Rows whose slot already had a result.
+    /// Number of rows skipped because their slot already had a result.
     pub duplicates: u32,
-    /// Rows that were not accepted.
+    /// Number of rows that failed validation.
     pub refused: u32,
 }
 
@@ -88,7 +89,7 @@ impl From<BatchOutcome> for Body {
     }
 }
 
-/// A refused batch. Nothing of it is stored.
+/// The error returned when a batch is rejected. None of the batch's rows are stored.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 #[error("{}", .0.message)]
 pub struct IngestRefusal(pub Refusal);
@@ -98,7 +99,7 @@ impl IngestRefusal {
         Self(Refusal { code: code.into(), message: message.into(), ..Refusal::default() })
     }
 
-    /// The agent may send the batch again later.
+    /// Creates a rejection that tells the agent to retry the batch later.
     fn busy(message: &str) -> Self {
         let retry_after_ms = u32::try_from(INGEST_RETRY_AFTER.as_millis()).unwrap_or(u32::MAX);
         Self(Refusal { retry_after_ms, ..Self::new(RefusalCode::Busy, message).0 })
@@ -123,15 +124,17 @@ struct Waiting {
     answer: oneshot::Sender<Answer>,
 }
 
-/// Accepts batches from sessions. Cheap to clone.
+/// A handle through which sessions submit batches. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct IngestHandle {
     shared: Arc<Shared>,
     queue: mpsc::Sender<Waiting>,
 }
 
-/// Creates the handle and its task. The task ends after `stop`, when all queued batches are
-/// answered, or when every handle is dropped.
+/// Creates the ingest task and a handle to it.
+///
+/// The task exits once `stop` is cancelled and the queue is drained, or when all handles are
+/// dropped.
 pub fn ingest(
     shared: Arc<Shared>,
     stop: CancellationToken,
@@ -142,8 +145,10 @@ pub fn ingest(
 }
 
 impl IngestHandle {
-    /// Stores a batch and answers after the commit. Submit the batches of a lane in the order in
-    /// which they arrived. Waits while the queue is full, which slows the sender down.
+    /// Stores a batch, returning once it is committed.
+    ///
+    /// Each lane's batches must be submitted in arrival order. Waits while the queue is full, which
+    /// applies backpressure to the sender.
     pub async fn submit(&self, source: &Source, envelope: &Envelope) -> Answer {
         match Sealed::open(source, envelope) {
             Ok(sealed) => self.queued(sealed).await,
@@ -155,7 +160,7 @@ impl IngestHandle {
         }
     }
 
-    /// Like [`Self::submit`], but returns the frame for the agent.
+    /// Like [`Self::submit`], but converts the result into a response frame for the agent.
     pub async fn answer(&self, source: &Source, envelope: &Envelope) -> Body {
         match self.submit(source, envelope).await {
             Ok(outcome) => outcome.into(),
@@ -166,6 +171,7 @@ impl IngestHandle {
     async fn queued(&self, sealed: Sealed) -> Answer {
         let (lane, number) = (sealed.lane, sealed.number);
         let stopping = || IngestRefusal::busy("this control plane is stopping").of(lane, number);
+
         let (answer, answered) = oneshot::channel();
         self.shared.metrics.ingest_queue_batches.inc();
         let sent = self.queue.send(Waiting { sealed, answer }).await;
@@ -174,6 +180,7 @@ impl IngestHandle {
             Err(_) => Err(stopping()),
         };
         self.shared.metrics.ingest_queue_batches.dec();
+
         answer.map_err(|refusal| refusal.of(lane, number))
     }
 }

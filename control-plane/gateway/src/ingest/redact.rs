@@ -1,4 +1,4 @@
-//! Removes the secrets that older agents leave in their results.
+//! Redacts the secrets that older agents leave in their results.
 
 use super::sealed::Sealed;
 use hyperverge_control_core::secrets::redact_cut_message;
@@ -9,7 +9,7 @@ use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::wire::ResultRow;
 use std::borrow::Cow;
 
-/// The rows of a batch as they may be stored.
+/// Returns the batch's rows with secrets redacted, so that they are safe to store.
 pub(super) async fn redacted<'a>(
     tx: &mut Tx,
     sealed: &'a Sealed,
@@ -18,14 +18,16 @@ pub(super) async fn redacted<'a>(
     if sealed.batch.redacted {
         return Ok(Cow::from(rows));
     }
+
     let mut cuts_first = rows.iter().any(|row| redact_cut_message(&row.message).is_some());
     if cuts_first && let Some(agent) = agents::find(tx, &sealed.source.agent_id).await? {
         cuts_first = !agent.capabilities.iter().any(|it| it == REDACTION_CAPABILITY);
     }
+
     let mut rows = rows.clone();
     for row in &mut rows {
-        if let Some(shown) = redact_cut_message(&row.message).filter(|_| cuts_first) {
-            row.message = shown[..shown.floor_char_boundary(MESSAGE_BYTES)].to_owned();
+        if cuts_first && let Some(message) = redact_cut_message(&row.message) {
+            row.message = message[..message.floor_char_boundary(MESSAGE_BYTES)].to_owned();
         }
         redact_row(row);
     }

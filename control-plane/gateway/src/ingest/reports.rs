@@ -1,7 +1,8 @@
-//! Steps 5 and 6 for the results of a group of batches.
+//! Updates monitor states and incidents from newly ingested check results (steps 5 and 6).
 //!
-//! Most monitors are healthy and stay so. One query finds the others. Only those, and monitors with
-//! any result other than a plain success, are locked in the order of their ids and evaluated.
+//! Most reports are *routine*: a scheduled check succeeded. A routine report can't change a monitor
+//! that is steadily up, so one query per region filters those monitors out. Only the remaining
+//! monitors are evaluated. They are locked in ID order to avoid deadlocks.
 
 use super::{Source, lasting};
 use hyperverge_control_core::correlation::{CheckReport, Newest, SlotReport};
@@ -16,30 +17,36 @@ use hyperverge_control_store::{StoreError, Tx, record, results, states};
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A region of an organisation.
+/// An organisation ID and a region ID.
 type Place = (OrganisationId, RegionId);
-/// A monitor and its revision.
+/// A monitor ID and a revision number.
 type Question = (MonitorId, i64);
 pub(super) type ReportsByMonitor = BTreeMap<Question, Vec<SlotReport>>;
 
-/// What the batches of a group report, by region.
+/// The reports received in one ingest transaction, awaiting evaluation.
 #[derive(Debug, Default)]
 pub(super) struct GroupReports {
     by_place: BTreeMap<Place, ReportsByMonitor>,
-    /// Monitors with a result other than a plain success, and the agent that sent it.
+    /// Maps each monitor with a non-routine report to the last agent that sent such a report.
     eventful: BTreeMap<Place, BTreeMap<MonitorId, String>>,
-    /// Answers to confirmation checks, by organisation, round and region.
+    /// Results of confirmation checks, keyed by organisation ID, round ID and region ID.
     answers: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, Answer>>>,
-    /// The newest checks of the `eventful` monitors from before this group. They are read once.
+    /// The latest check stored before each monitor's first non-routine report.
     newest: BTreeMap<Place, BTreeMap<Question, Newest>>,
+    /// Monitors already handled by `load_previous_checks`. A second lookup could return the very
+    /// results that are awaiting evaluation.
     asked: BTreeSet<(Place, MonitorId)>,
-    /// Monitors with late results, by organisation.
+    /// History invalidated by late reports, keyed by organisation ID and then by monitor ID.
     late: BTreeMap<OrganisationId, BTreeMap<MonitorId, Outdated>>,
+    /// Results retained for trace export.
     pub(super) checks: StoredChecks,
 }
 
 impl GroupReports {
-    /// Adds the report of one row, if it has one that counts.
+    /// Queues a report for evaluation.
+    ///
+    /// `report` is `None` if the result can't affect the monitor's current state, for example
+    /// because the check is too old.
     pub(super) fn add(
         &mut self,
         source: &Source,
@@ -49,10 +56,12 @@ impl GroupReports {
     ) {
         let Some(report) = report else { return };
         let place = (source.organisation_id, source.region_id);
+
         if !report.is_plain() {
             let eventful = self.eventful.entry(place).or_default();
             eventful.insert(monitor_id, source.agent_id.clone());
         }
+
         if let SlotReport::Check(CheckReport { confirmation: Some(mark), outcome, .. }) = &report {
             let confirmations = self.answers.entry(source.organisation_id).or_default();
             let regions = confirmations.entry(mark.id).or_default();
@@ -62,18 +71,21 @@ impl GroupReports {
                 _ => answer.failures += 1,
             }
         }
+
         let questions = self.by_place.entry(place).or_default();
         questions.entry((monitor_id, revision)).or_default().push(report);
     }
 
-    /// Notes that a report about the time from `from` on came late.
+    /// Records that a report arrived late, so the monitor's history must be recalculated starting
+    /// at `from`.
     pub(super) fn add_late(&mut self, source: &Source, monitor_id: MonitorId, from: Timestamp) {
         let monitors = self.late.entry(source.organisation_id).or_default();
         let known = monitors.entry(monitor_id).or_insert(Outdated { from, is_late: true });
         known.from = known.from.min(from);
     }
 
-    /// Reads the newest checks of `eventful` monitors that were not read yet.
+    /// Loads the latest stored check for monitors with a non-routine report. Each monitor is looked
+    /// up only once.
     pub(super) async fn read_newest(
         &mut self,
         tx: &mut Tx,
@@ -87,7 +99,9 @@ impl GroupReports {
         if ids.is_empty() {
             return Ok(());
         }
-        // The state of a region that fails has its newest check.
+
+        // A revision that is already failing needs no lookup, because its region state includes the
+        // latest check.
         let failing = states::failing_in(tx, organisation_id, region_id, ids.clone()).await?;
         let reported = self.by_place.get(&place);
         let is_unknown = |id: &MonitorId| {
@@ -95,6 +109,7 @@ impl GroupReports {
                 reported.into_iter().flat_map(|it| it.range((*id, i64::MIN)..=(*id, i64::MAX)));
             questions.map(|(question, _)| question).any(|question| !failing.contains(question))
         };
+
         let ids: Vec<MonitorId> = ids.into_iter().filter(is_unknown).collect();
         if !ids.is_empty() {
             let found = results::newest(tx, organisation_id, region_id, ids).await?;
@@ -103,8 +118,8 @@ impl GroupReports {
         Ok(())
     }
 
-    /// Evaluates the monitors whose state may change, and asks for confirmation checks of those
-    /// that began to fail.
+    /// Evaluates the monitors whose state may have changed, and requests confirmation checks for
+    /// monitors that have started failing.
     pub(super) async fn correlate(
         mut self,
         tx: &mut Tx,
@@ -114,9 +129,11 @@ impl GroupReports {
         let (mut summary, mut confirmed) = (EvaluationSummary::default(), Confirmed::default());
         let organisations: BTreeSet<OrganisationId> =
             self.by_place.keys().map(|(id, _)| id).chain(self.late.keys()).copied().collect();
+
         for organisation_id in organisations {
             let mut late = self.late.remove(&organisation_id).unwrap_or_default();
             let locked = self.lock_changing(tx, organisation_id, now).await?;
+
             let mut monitors = Vec::new();
             if !locked.is_empty() {
                 monitors = evaluation::load(tx, organisation_id, locked).await?;
@@ -133,6 +150,7 @@ impl GroupReports {
                         .await?,
                 );
             }
+
             record::mark(tx, organisation_id, &late, record::MarkReason::Backlog, now).await?;
             if let Some(answers) = self.answers.remove(&organisation_id) {
                 confirmed.settled +=
@@ -140,10 +158,11 @@ impl GroupReports {
             }
             confirmed.add(confirm::ask(tx, organisation_id, &monitors, now).await?);
         }
+
         Ok((summary, confirmed))
     }
 
-    /// Locks the monitors to evaluate.
+    /// Locks the monitors that the reports could affect, and returns those that need evaluating.
     async fn lock_changing(
         &self,
         tx: &mut Tx,
@@ -155,6 +174,7 @@ impl GroupReports {
             if *organisation != organisation_id {
                 continue;
             }
+
             let place = (organisation_id, *region_id);
             let eventful = self.eventful.get(&place).cloned().unwrap_or_default();
             let plain: BTreeSet<MonitorId> = questions
@@ -167,6 +187,7 @@ impl GroupReports {
             unsteady.extend(eventful.into_keys());
             by_region.push((*region_id, questions));
         }
+
         if unsteady.is_empty() {
             return Ok(Vec::new());
         }
@@ -174,7 +195,7 @@ impl GroupReports {
             .await
     }
 
-    /// Removes and returns what the regions reported about the monitor's present revision.
+    /// Removes and returns each region's reports for the monitor's current revision.
     fn take(
         &mut self,
         organisation_id: OrganisationId,

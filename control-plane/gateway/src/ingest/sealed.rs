@@ -1,4 +1,4 @@
-//! Opens an envelope: checks who signed it, what it contains, and its size.
+//! Verifies the signature, contents and size of a batch envelope.
 
 use super::{IngestRefusal, Source};
 use hyperverge_control_core::results::Boot;
@@ -8,12 +8,12 @@ use hyperverge_protocol::wire::{Envelope, Lane, RefusalCode, ResultBatch};
 use prost::Message;
 use sha2::{Digest, Sha256};
 
-/// The largest payload of a batch: what an agent puts into it, and room for the encoding.
+/// Maximum payload size: the agent's batch size limit plus room for encoding overhead.
 const PAYLOAD_BYTES: usize = BATCH_BYTES + 64 * 1024;
-/// Ranges of missed slots in one batch.
+/// Maximum number of missed slot ranges in a batch.
 const MISSED_RANGES: usize = 10_000;
 
-/// A batch whose signature, agent and size are checked. Its rows are checked later.
+/// A batch whose signature, agent ID and size have been verified. Its rows are validated later.
 #[derive(Debug)]
 pub(super) struct Sealed {
     pub(super) source: Source,
@@ -30,6 +30,7 @@ impl Sealed {
             let rule = format!("payload must be at most {PAYLOAD_BYTES} bytes");
             return Err(IngestRefusal::new(RefusalCode::TooLarge, rule));
         }
+
         let payload = envelope::open(Purpose::ResultBatch, envelope, &source.public_key)
             .map_err(|error| IngestRefusal::new(RefusalCode::BadSignature, error.to_string()))?;
         let malformed = |rule: &str| IngestRefusal::new(RefusalCode::Malformed, rule);
@@ -39,6 +40,7 @@ impl Sealed {
             Lane::Unspecified => return Err(malformed("lane must be live or backlog")),
             lane => lane,
         };
+
         let number = batch.number;
         let named = |rule: &str| malformed(rule).of(lane, number);
         if hex::encode(&batch.agent_id) != source.agent_id {
@@ -51,28 +53,31 @@ impl Sealed {
             let rule = format!("rows must be at most {BATCH_ROWS}, missed at most {MISSED_RANGES}");
             return Err(IngestRefusal::new(RefusalCode::TooLarge, rule).of(lane, number));
         }
+
         let payload_hash = Sha256::digest(payload).into();
         Ok(Self { source: source.clone(), lane, number, payload_hash, batch })
     }
 
-    /// The boot by which its undated rows get their times. Those of an earlier boot get none.
+    /// Returns the boot whose clock offset is used to timestamp an undated batch.
+    ///
+    /// Returns `None` if the batch is already dated or comes from an earlier boot.
     pub(super) fn dating_boot(&self) -> Option<Boot> {
         self.source
             .boot
             .filter(|boot| self.batch.undated && boot.id.as_bytes()[..] == self.batch.boot_id[..])
     }
 
-    /// Whether the times of its rows say nothing about when.
+    /// Returns `true` if the rows have no absolute timestamps and none can be derived.
     pub(super) fn stays_undated(&self) -> bool {
         self.batch.undated && self.dating_boot().is_none()
     }
 
-    /// The number in the database's type.
+    /// Returns the batch number as stored in the database.
     pub(super) fn stored_number(&self) -> i64 {
         self.number.cast_signed()
     }
 
-    /// The lane in the database's type.
+    /// Returns the lane as stored in the database.
     pub(super) fn stored_lane(&self) -> i64 {
         i64::from(i32::from(self.lane))
     }

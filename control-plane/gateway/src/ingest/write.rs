@@ -1,4 +1,5 @@
-//! Writes new batches of different agents. Ordinary batches share all their statements.
+//! Inserts new batches from multiple agents. In the common case, all batches share the same SQL
+//! statements.
 
 use super::accept::accept;
 use super::reports::GroupReports;
@@ -12,12 +13,13 @@ use hyperverge_control_store::results::{self, Origin};
 use hyperverge_control_store::{StoreError, Tx, certificates};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// A batch, and the version of the set that last changed its agent's assignments.
+/// A batch, paired with the set version in which its agent's assignments last changed.
 type NewBatch<'a> = (&'a Sealed, Option<i64>);
-/// By organisation and region, and then by agent.
+/// Assignments keyed by organisation and region ID, and then by agent ID.
 type Assignments = BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<HeldAssignment>>>;
 
-/// Returns what it stored for each batch. The lanes must be locked.
+/// Inserts the batches and returns the record stored for each. The caller must have locked their
+/// lanes.
 pub(super) async fn batches(
     tx: &mut Tx,
     new: &[NewBatch<'_>],
@@ -27,6 +29,7 @@ pub(super) async fn batches(
     if new.is_empty() {
         return Ok(Vec::new());
     }
+
     let latest = now.saturating_add(SKEW_MS);
     let (mut held, mut accepted) = (read_assignments(tx, new).await?, Vec::new());
     for &(sealed, content_version) in new {
@@ -34,7 +37,8 @@ pub(super) async fn batches(
         let of_region = held.get_mut(&(source.organisation_id, source.region_id));
         let own = of_region.and_then(|all| all.remove(&source.agent_id)).unwrap_or_default();
         let rows = accept(tx, sealed, own, reports, now).await?;
-        // A refused row leaves a gap, so such a batch cannot say that results are complete.
+
+        // A rejected row leaves a gap, so its batch can't mark the agent's results as complete.
         let through = complete_through(sealed, content_version).filter(|_| rows.refused == 0);
         let origin = Origin {
             organisation_id: source.organisation_id,
@@ -46,12 +50,14 @@ pub(super) async fn batches(
         };
         accepted.push((origin, rows));
     }
-    // Read the newest checks before these batches add newer ones.
+
+    // Load the previous checks before inserting the new results.
     for (organisation_id, region_id) in held.into_keys() {
         reports.read_newest(tx, organisation_id, region_id).await?;
     }
     let rows: Vec<_> = accepted.iter().map(|(origin, it)| (origin, it.rows.as_slice())).collect();
     let counts = results::insert_all(tx, &rows).await?;
+
     let (mut records, mut reported) = (Vec::new(), Vec::new());
     for (((sealed, _), (origin, accepted)), stored) in new.iter().zip(accepted).zip(counts) {
         results::insert_missed(tx, &origin, &accepted.missed).await?;
@@ -70,20 +76,20 @@ pub(super) async fn batches(
         records.push((origin.organisation_id, agent_id, record));
         reports.checks.add(origin, accepted.rows);
     }
+
     agents::raise_complete_through(tx, &reported, latest).await?;
     agents::insert_batches(tx, &records, now).await?;
     Ok(records.into_iter().map(|(_, _, record)| record).collect())
 }
 
-/// Counts only if the agent made the batch with its present assignments. With older ones, a complete
-/// batch says nothing about a monitor that was added since, and the monitor would count as healthy.
+/// Returns the time up to which the agent has reported all results.
+///
+/// Returns `None` if the batch was produced under outdated assignments. Such a batch doesn't cover
+/// monitors added since then, which would wrongly be considered healthy.
 fn complete_through(sealed: &Sealed, content_version: Option<i64>) -> Option<Timestamp> {
     let made_under = i64::try_from(sealed.batch.set_version).unwrap_or(0);
     let is_present = content_version.is_none_or(|present| made_under >= present);
-    sealed
-        .batch
-        .complete_through_ms
-        .filter(|_| is_present && !sealed.batch.undated)
+    if is_present && !sealed.batch.undated { sealed.batch.complete_through_ms } else { None }
         .map(Timestamp::from_millis)
 }
 
@@ -95,6 +101,7 @@ async fn read_assignments(tx: &mut Tx, new: &[NewBatch<'_>]) -> Result<Assignmen
         let ids = rows.chain(missed).filter_map(|id| MonitorId::from_slice(id).ok());
         named.entry((source.organisation_id, source.region_id)).or_default().extend(ids);
     }
+
     let mut held = Assignments::new();
     for (place @ (organisation_id, region_id), ids) in named {
         let ids = Vec::from_iter(ids);

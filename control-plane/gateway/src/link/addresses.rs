@@ -1,4 +1,4 @@
-//! The signed statement that tells an agent where the control plane is, and which link keys it has.
+//! Builds the signed message that tells an agent the control plane's addresses and link keys.
 
 use hyperverge_control_base::keys::{KeyKind, Keys};
 use hyperverge_control_base::settings::Settings;
@@ -6,7 +6,10 @@ use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{Addresses, control_frame::Body};
 use prost::Message;
 
-/// Leaves out addresses that nobody has configured, because the agent's own are better than a guess.
+/// Builds the signed `Addresses` frame for an agent.
+///
+/// Only explicitly configured addresses are included, because the addresses that the agent already
+/// uses are more reliable than a guess.
 pub(super) fn statement(settings: &Settings, keys: &Keys, agent_id: &str) -> Body {
     let url = (!settings.server.is_url_guessed).then(|| settings.server.public_url.clone());
     let is_known = url.is_some() || !settings.link.advertise.is_empty();
@@ -20,6 +23,7 @@ pub(super) fn statement(settings: &Settings, keys: &Keys, agent_id: &str) -> Bod
             .map(|key| key.to_bytes().to_vec().into())
             .collect(),
     };
+
     Body::Addresses(envelope::seal(
         Purpose::Addresses,
         statement.encode_to_vec().into(),

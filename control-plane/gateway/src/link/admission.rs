@@ -1,4 +1,4 @@
-//! Turns a Hello into a session, or refuses it.
+//! Starts a session in response to a `Hello`, or rejects the agent.
 
 use super::{agent_keys, ahead, refusal};
 use crate::limits::TRANSACTION_ATTEMPTS;
@@ -15,17 +15,17 @@ use hyperverge_control_store::{StoreError, assignments};
 use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
 use uuid::Uuid;
 
-/// An agent whose session is stored.
+/// An agent whose new session has been recorded in the database.
 #[derive(Debug)]
 pub(super) struct Admitted {
     pub(super) boot: Option<Boot>,
     pub(super) agent: Agent,
     pub(super) session_id: AgentSessionId,
-    /// The number of the next batch that each lane expects.
+    /// The next expected batch number for each lane.
     pub(super) lanes: Vec<LaneState>,
 }
 
-/// Finds the agent that holds `key`, and makes this its newest session.
+/// Looks up the agent that owns `key` and starts a session that supersedes any earlier session.
 pub(super) async fn admit(
     shared: &Shared,
     key: &VerifyingKey,
@@ -46,7 +46,7 @@ async fn try_admit(
     hello: &Hello,
 ) -> Result<Result<Admitted, Refusal>, StoreError> {
     let store = &shared.store;
-    // Unknown agents are refused without a write transaction.
+    // Look up the agent first, so that unknown keys are rejected without a write transaction.
     let agent = match agent_keys::identify(store, key).await? {
         Ok(agent) => agent,
         Err(refusal) => return Ok(Err(refusal)),
@@ -55,10 +55,12 @@ async fn try_admit(
     if let Err(refusal) = served {
         return Ok(Err(refusal));
     }
+
     let id = agent.id.clone();
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let ahead = ahead::follow(&mut tx, agent.organisation_id, &id, hello).await?;
+
     let before = agents::lock_processes(&mut tx, agent.organisation_id, &id).await?;
     let processes = before.after_hello(Uuid::from_slice(&hello.process_id).unwrap_or_default());
     if processes.is_key_shared() {
@@ -67,6 +69,7 @@ async fn try_admit(
         tx.commit().await?;
         return Ok(Err(refusal::barred(AgentState::Quarantined, Some(reason))));
     }
+
     let session_id = clock::new_id();
     let said = agents::Hello {
         session_id,
@@ -81,9 +84,11 @@ async fn try_admit(
         let code = RefusalCode::NotEnrolled;
         return Ok(Err(refusal::fatal(code, "this agent may not take part any more")));
     }
+
     if processes.newest != before.newest {
         assignments::doubt_refusals(&mut tx, agent.organisation_id, &id).await?;
     }
+
     let marks = agents::lanes(&mut tx, agent.organisation_id, &id).await?;
     tx.commit().await?;
     ahead.log(&id);

@@ -1,4 +1,4 @@
-//! Finds the agent that holds a key, and lets it change that key.
+//! Agent authentication and key rotation.
 
 use super::refusal;
 use ed25519_dalek::VerifyingKey;
@@ -12,8 +12,9 @@ use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{Envelope, NextKey, Refusal, RefusalCode};
 use prost::Message;
 
-/// The agent that holds `key`, if it may take part. The first use of an announced key ends the
-/// earlier one.
+/// Returns the agent that owns `key`, or a rejection if the agent isn't allowed to connect.
+///
+/// The first use of an announced key completes the rotation and invalidates the previous key.
 pub(super) async fn identify(
     store: &Store,
     key: &VerifyingKey,
@@ -26,6 +27,7 @@ pub(super) async fn identify(
     if let Some(refusal) = judge(&agent, key) {
         return Ok(Err(refusal));
     }
+
     if agent.public_key != key.as_bytes() {
         let mut tx = store.begin().await?;
         agents::use_next_key(&mut tx, &agent, key.as_bytes()).await?;
@@ -35,7 +37,8 @@ pub(super) async fn identify(
     Ok(Ok(agent))
 }
 
-/// Why the holder of `key`, which is or was a key of this agent, may not act as it.
+/// Returns a rejection if the agent is no longer enrolled or has replaced `key`, which must be one
+/// of its current or former keys.
 pub(super) fn judge(agent: &Agent, key: &VerifyingKey) -> Option<Refusal> {
     if agent.state != AgentState::Enrolled {
         return Some(refusal::barred(agent.state, agent.state_reason.as_deref()));
@@ -46,8 +49,9 @@ pub(super) fn judge(agent: &Agent, key: &VerifyingKey) -> Option<Refusal> {
         .then(|| refusal::fatal(RefusalCode::NotEnrolled, message))
 }
 
-/// Refuses an agent that knows only retired keys of this kind. It would seem healthy, and accept no
-/// set or fail at its next connection.
+/// Rejects an agent that trusts only retired control plane keys of the given kind.
+///
+/// Such an agent would appear healthy, but would reject every assignment set or fail to reconnect.
 pub(super) fn require_served(
     keys: &Keys,
     kind: KeyKind,
@@ -63,7 +67,7 @@ pub(super) fn require_served(
     }
 }
 
-/// Stores the next key of an agent, which has signed its own announcement.
+/// Stores the key that an agent is rotating to. The announcement must be signed with the new key.
 pub(super) async fn announce(
     store: &Store,
     agent: &Agent,
@@ -77,12 +81,14 @@ pub(super) async fn announce(
     else {
         return malformed("must name this agent, and be signed with the next key");
     };
+
     let key_id = Fingerprint::of(&key).to_string();
     let mut tx = store.begin().await?;
     let holder = agents::find_by_key(&mut tx, &key_id).await?;
     if holder.is_some_and(|it| it.id != agent.id || it.next_key_id.as_ref() != Some(&key_id)) {
         return malformed("must be a new key");
     }
+
     agents::announce_key(&mut tx, agent, &key_id).await?;
     tx.commit().await.map(Ok)
 }

@@ -1,27 +1,26 @@
-//! Handles an agent that knows more than the database.
+//! Reconciles agents whose state is ahead of the database.
 //!
-//! A restored backup lacks the newest batches that it acknowledged and the newest sets that it
-//! issued. The agent has deleted those batches, so they are lost, and a lane that waited for them
-//! would stop for ever. `Hello.lanes` names the first number that is not acknowledged. The agent
-//! holds no batch below it, so the lane continues at that number and loses nothing more.
+//! A database restored from a backup lacks the most recently acknowledged batches and the latest
+//! assignment sets. The agent has already deleted those batches, so a lane that waited for them
+//! would stall forever. Instead, the lane resumes at the first unacknowledged number in
+//! `Hello.lanes`. The agent has no batches below that number, so nothing more is lost.
 //!
-//! A number is only ever raised. A late Hello of an older session names a lower one and changes
-//! nothing.
+//! Batch numbers only ever increase, so a delayed `Hello` from an older session has no effect.
 
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::{StoreError, Tx, agents, assignments};
 use hyperverge_logging::warn;
 use hyperverge_protocol::wire::{Hello, Lane};
 
-/// What the agent knows and the database does not.
+/// The ways in which an agent's state is ahead of the database.
 #[derive(Debug, Default)]
 pub(super) struct Ahead {
     lost: Vec<Lost>,
-    /// The version of the agent's set, if the database knows only older ones.
+    /// The version of the agent's assignment set, if it is newer than any in the database.
     set_version: Option<u64>,
 }
 
-/// Numbers of batches that neither side holds, `to` included.
+/// An inclusive range of batch numbers that neither the agent nor the database has.
 #[derive(Debug)]
 struct Lost {
     lane: Lane,
@@ -29,10 +28,11 @@ struct Lost {
     to: i64,
 }
 
-/// Continues each lane at the number that the agent names. Asks for a new set if the database does
-/// not know the agent's.
+/// Advances each lane to the batch number reported by the agent, and requests a new assignment set
+/// if the agent's version is unknown.
 ///
-/// Call this first in its transaction, because ingest also locks the lane before the agent.
+/// Call this first in the transaction to match the lock order used by ingest: the lane, then the
+/// agent.
 pub(super) async fn follow(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -50,6 +50,7 @@ pub(super) async fn follow(
             ahead.lost.push(Lost { lane: said.lane(), from: mark.next_number, to: next - 1 });
         }
     }
+
     let held = i64::try_from(hello.set_version).unwrap_or(0);
     if assignments::doubt_set(tx, organisation_id, agent_id, held).await? {
         ahead.set_version = Some(hello.set_version);
@@ -58,7 +59,7 @@ pub(super) async fn follow(
 }
 
 impl Ahead {
-    /// Logs what is lost. Call this after the commit.
+    /// Logs any lost batches or unknown assignment set. Call this after the commit.
     pub(super) fn log(&self, agent: &str) {
         for Lost { lane, from, to } in &self.lost {
             warn!(

@@ -1,4 +1,5 @@
-//! Handles the first frames of a connection: an enrolment, a Hello, a next key, or a question of `doctor`.
+//! Handles the opening frames of a connection: an enrolment request, a `Hello`, a key rotation or a
+//! status query from `doctor`.
 
 use super::admission::{self, Admitted};
 use super::agent_keys;
@@ -30,8 +31,8 @@ use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio_util::sync::CancellationToken;
 
-/// Serves a connection from its handshake to its end. Releases `pending` when the agent is
-/// admitted.
+/// Serves a connection from the end of its handshake until it closes. Releases `permit` once the
+/// agent is admitted.
 pub(super) async fn receive(
     gateway: &Gateway,
     connection: Connection,
@@ -40,6 +41,7 @@ pub(super) async fn receive(
 ) {
     let Connection { key, address, mut recv, mut send, quic } = connection;
     let agent = Fingerprint::of(&key);
+
     let end = match first_frame(gateway, address, &key, &mut send, &mut recv, stop).await {
         Err(end) => end,
         Ok(hello) => match admit(gateway, &key, &hello).await {
@@ -52,11 +54,12 @@ pub(super) async fn receive(
             }
         },
     };
+
     debug!(agent = agent.short(), %end, "connection ends");
     part(gateway, quic, send, &end).await;
 }
 
-/// Answers enrolments until a Hello arrives. An agent normally enrols once.
+/// Handles enrolment requests until a `Hello` arrives. An agent normally enrols only once.
 async fn first_frame(
     gateway: &Gateway,
     address: IpAddr,
@@ -75,6 +78,7 @@ async fn first_frame(
             Ok(Err(error)) => return Err(not_begun(&error)),
             Err(_) => return Err(End::Silent),
         };
+
         match body {
             agent_frame::Body::Hello(hello) => return Ok(hello),
             agent_frame::Body::Enroll(request) => {
@@ -108,11 +112,12 @@ fn not_begun(error: &ReadError) -> End {
     }
 }
 
-/// The agent of this key, if its session would work.
+/// Returns the agent that owns `key`, or the reason why it can't currently start a session.
 async fn standing(gateway: &Gateway, key: &VerifyingKey, is_enrolling: bool) -> Result<Agent, End> {
     if gateway.contact.is_lost() {
         return Err(End::Ordered(Ending::CutOff));
     }
+
     let shared = &gateway.shared;
     let agent = agent_keys::identify(&shared.store, key).await?.map_err(End::Refused)?;
     if !is_enrolling {
@@ -136,6 +141,7 @@ async fn enroll(
     let shared = &gateway.shared;
     let enrolments = &shared.metrics.enrollments_total;
     let count = |result: Enrolment| enrolments.with_label_values(&[result]).inc();
+
     if let Err(problem) = input::check_enroll(request) {
         count(Enrolment::Malformed);
         return Err(End::Refused(refusal::malformed(&problem)));
@@ -145,6 +151,7 @@ async fn enroll(
         let message = "too many unknown tokens came from this address; wait";
         return Err(End::Refused(refusal::busy(message, wait)));
     }
+
     match enrolment::enroll(&shared.store, key, request).await? {
         Outcome::Enrolled { agent_id, region, new } => {
             count(if new { Enrolment::Enrolled } else { Enrolment::Again });
@@ -175,7 +182,8 @@ async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<A
             wait,
         )));
     }
-    // The clock is read first, because admission may wait for the database.
+
+    // Read the clock first, because admission may block on the database.
     let boot = Boot::of(hello, gateway.clock.now_ms());
     let admitted = admission::admit(&gateway.shared, key, hello).await?.map_err(End::Refused)?;
     Ok(Admitted { boot, ..admitted })
@@ -194,10 +202,12 @@ async fn welcomed(
     let session_id = admitted.session_id;
     let (presence, line) = Presence::begin(gateway, admitted, &key);
     info!(agent = agent.id, region = agent.region, version = hello.version, "agent connected");
+
     let set_version = i64::try_from(hello.set_version).unwrap_or(i64::MAX);
     if set_version > 0 {
         gateway.registry.note(&agent.id, session_id, |r| r.accepted_set = Some(set_version));
     }
+
     let welcome = Welcome {
         control_time_ms: gateway.clock.now_ms().as_millis(),
         boot_time_ms: hello.boot_time_ms,
@@ -210,20 +220,21 @@ async fn welcomed(
     let outcome = match send.write(Body::Welcome(welcome)).await {
         Err(error) => (End::from(error), send),
         Ok(()) => {
-            // The rounds announce sets. Wake them, so that the new session gets its set at once.
+            // Wake the poll loop so that the new session gets its assignment set immediately.
             gateway.shared.wake.gateway.notify_one();
-            // The agent may have returned, or may be able to check more than before.
+            // Replan, because the agent may have been offline or may have gained capabilities.
             gateway.shared.wake.planner.notify_one();
             let session = Session::new(gateway, admitted, key, line, send, hello);
             session.run(recv, stop).await
         }
     };
+
     drop(presence);
     info!(agent = agent.id, end = %outcome.0, "agent disconnected");
     outcome
 }
 
-/// Counts the session while it lasts, however it ends.
+/// Keeps a session registered and counted in the metrics until dropped.
 struct Presence<'g> {
     gateway: &'g Gateway,
     admitted: &'g Admitted,
@@ -247,7 +258,7 @@ impl Drop for Presence<'_> {
     }
 }
 
-/// Sends the reason, waits until it has arrived, and closes the connection.
+/// Sends the close reason, waits for it to be delivered, and closes the connection.
 async fn part(gateway: &Gateway, quic: Option<quinn::Connection>, mut send: Writer, end: &End) {
     let (refusal, code, reason) = session::farewell(end);
     if let Some(refusal) = refusal {

@@ -1,8 +1,8 @@
-//! Control-plane time between two queries.
+//! Estimates the database's time between queries.
 //!
-//! Every heartbeat is answered with the database's time. A query for each would mean a hundred
-//! queries a second for a thousand agents. So the gateway asks once a second, and adds its own
-//! monotonic clock.
+//! Every heartbeat reply includes the database's time, which would take 100 queries per second for
+//! 1,000 agents. Instead, the gateway queries once per second and extrapolates with its monotonic
+//! clock.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::time::Timestamp;
@@ -13,19 +13,19 @@ use std::time::Instant;
 #[derive(Debug)]
 pub(super) struct ControlClock {
     origin: Instant,
-    /// Database time at `origin`, in ms.
+    /// The database's time at `origin`, in milliseconds.
     offset_ms: AtomicI64,
 }
 
 impl ControlClock {
-    /// Reads the time of the database for the first time.
+    /// Creates a clock that is synchronised with the database.
     pub(super) async fn new(store: &Store) -> Result<Self, StoreError> {
         let clock = Self { origin: clock::monotonic(), offset_ms: AtomicI64::new(0) };
         clock.look(store).await?;
         Ok(clock)
     }
 
-    /// Reads the time again. Assumes that the answer dates from the middle of the query.
+    /// Resynchronises with the database, assuming that it read its clock halfway through the query.
     pub(super) async fn look(&self, store: &Store) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
         let before = self.elapsed_us();
@@ -35,7 +35,7 @@ impl ControlClock {
         Ok(())
     }
 
-    /// Control-plane time in ms.
+    /// Returns the current control plane time.
     pub(super) fn now_ms(&self) -> Timestamp {
         Timestamp::from_millis(self.offset_ms.load(Ordering::Relaxed) + self.elapsed_us() / 1_000)
     }

@@ -1,4 +1,4 @@
-//! The stream of an agent after its handshake, over either transport.
+//! An established agent connection over either QUIC or WebSocket.
 
 use super::frames::{Reader, Writer};
 use super::tls;
@@ -10,28 +10,30 @@ use quinn::VarInt;
 use std::net::IpAddr;
 use tokio_rustls::TlsAcceptor;
 
-/// A peer that has proved its key.
+/// A connection to a peer that has proved possession of its key.
 pub(super) struct Connection {
     pub(super) key: VerifyingKey,
     pub(super) address: IpAddr,
     pub(super) recv: Reader,
     pub(super) send: Writer,
-    /// `None` for a WebSocket, which ends with its writer.
+    /// The underlying QUIC connection, or `None` for a WebSocket, which closes with its writer.
     pub(super) quic: Option<quinn::Connection>,
 }
 
 impl Connection {
-    /// Waits for the stream of a QUIC connection.
+    /// Waits for the peer to open its stream on a QUIC connection.
     pub(super) async fn of_quic(connection: quinn::Connection) -> Option<Self> {
         let Some(key) = tls::quic_peer_key(&connection) else {
             connection.close(VarInt::from_u32(0), b"no raw public key was shown");
             return None;
         };
+
         let accepted = tokio::time::timeout(FIRST_FRAME, connection.accept_bi()).await;
         let Ok(Ok((send, recv))) = accepted else {
             connection.close(VarInt::from_u32(0), b"no stream was opened in time");
             return None;
         };
+
         let delivered = send.stopped().map(drop).boxed();
         Some(Self {
             key,
@@ -42,7 +44,7 @@ impl Connection {
         })
     }
 
-    /// Makes the link's handshake inside a WebSocket.
+    /// Performs the TLS handshake inside a WebSocket.
     pub(super) async fn of_websocket(
         upgraded: impl Stream,
         address: IpAddr,

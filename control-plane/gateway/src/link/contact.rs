@@ -1,7 +1,8 @@
-//! Whether this gateway still reaches its database.
+//! Tracks whether the gateway can reach its database.
 //!
-//! Without it, a gateway answers heartbeats but stores nothing. So it sends its agents away, and
-//! refuses new ones, which makes agents of every version try their next address.
+//! Without a database, the gateway would reply to heartbeats but store nothing. It therefore
+//! disconnects its agents and refuses new connections, which makes agents of any version fail over
+//! to their next address.
 
 use crate::limits::{GATEWAY_CUT_OFF, GATEWAY_POLL, REPORTS_DELAYED};
 use hyperverge_control_base::clock;
@@ -9,11 +10,11 @@ use hyperverge_control_store::{Dialect, Store, leases};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// When the database last took a write of this gateway.
+/// Tracks when the gateway last wrote to the database successfully.
 #[derive(Debug)]
 pub(super) struct Contact {
     last: Mutex<Instant>,
-    /// When the reports of its sessions were last written, or none was waiting.
+    /// When session reports were last flushed, including flushes with nothing to write.
     reported: Mutex<Instant>,
     has_replicas: bool,
 }
@@ -24,7 +25,7 @@ impl Contact {
         Self { last: now(), reported: now(), has_replicas: dialect == Dialect::Postgres }
     }
 
-    /// A write has succeeded.
+    /// Records a successful database write.
     pub(super) fn note(&self) {
         *self.last.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
     }
@@ -37,8 +38,10 @@ impl Contact {
         self.reported.lock().unwrap_or_else(PoisonError::into_inner).elapsed() > REPORTS_DELAYED
     }
 
-    /// Tests the database whenever no write has succeeded for a while. A round that marks the
-    /// records of all monitors takes seconds, and it would at every other gateway too.
+    /// Probes the database whenever no write has succeeded recently.
+    ///
+    /// This distinguishes an outage from a slow poll: invalidating every monitor's history takes
+    /// seconds, and would be just as slow on any other gateway.
     pub(super) async fn probe(&self, store: &Store) {
         loop {
             tokio::time::sleep(GATEWAY_POLL).await;
@@ -57,7 +60,8 @@ impl Contact {
         self.age() > GATEWAY_CUT_OFF
     }
 
-    /// With SQLite there is no other gateway, so agents stay.
+    /// Returns `true` if agents should fail over to another gateway. Always `false` with SQLite,
+    /// which supports only one gateway.
     pub(super) fn sends_away(&self) -> bool {
         self.has_replicas && self.is_lost()
     }

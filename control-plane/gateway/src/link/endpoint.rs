@@ -1,8 +1,8 @@
-//! The UDP listener, and its limits for clients that are not known yet.
+//! The UDP listener and its resource limits for unauthenticated clients.
 //!
-//! Windows and streams are small, and handshakes and first frames are counted and timed. When many
-//! are under way, a client must first prove its address (a stateless Retry), so a forged address
-//! costs nothing.
+//! Flow control windows and stream limits are small, and pending handshakes and first frames are
+//! limited in both number and time. Under load, clients must first validate their address with a
+//! stateless Retry, so spoofed addresses consume no resources.
 
 use super::clock::ControlClock;
 use super::connection::Connection;
@@ -33,18 +33,20 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// A session uses one stream.
+/// Maximum number of streams per connection. A session needs only one.
 const STREAMS: u32 = 1;
 const STREAM_WINDOW: u32 = 256 * 1024;
 const CONNECTION_WINDOW: u32 = 2 * 1024 * 1024;
 const SEND_WINDOW: u64 = 2 * 1024 * 1024;
-/// Bytes buffered for one connection that is not accepted yet, and for all of them together.
+/// Maximum number of bytes buffered for a connection that hasn't been accepted yet.
 const INCOMING_BYTES: u64 = 64 * 1024;
+/// Maximum number of bytes buffered for all connections that haven't been accepted yet.
 const INCOMING_BYTES_TOTAL: u64 = 16 * 1024 * 1024;
-/// Room for the packets of many agents that connect at once. Linux grants up to `net.core.rmem_max`.
+/// UDP receive buffer size, large enough for many agents connecting at once. Linux caps this at
+/// `net.core.rmem_max`.
 const SOCKET_BYTES: usize = 4 * 1024 * 1024;
 
-/// Why the gateway cannot start.
+/// An error that prevents the gateway from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     #[error("link.listen: {address}: {source}")]
@@ -61,7 +63,7 @@ pub enum BindError {
     Store(#[from] StoreError),
 }
 
-/// The gateway of this process.
+/// Accepts agent connections and runs their sessions.
 pub struct Gateway {
     pub(super) shared: Arc<Shared>,
     pub(super) registry: Registry,
@@ -70,7 +72,7 @@ pub struct Gateway {
     pub(super) submit: Submit,
     pub(super) contact: Arc<Contact>,
     endpoint: Endpoint,
-    /// The link's TLS inside WebSockets.
+    /// Accepts TLS connections tunnelled through WebSockets.
     tls: TlsAcceptor,
     entrance: Entrance,
     upgrades: Option<mpsc::Receiver<Upgrade>>,
@@ -82,8 +84,8 @@ impl std::fmt::Debug for Gateway {
     }
 }
 
-/// Opens the socket of `[link] listen`. Returns the bound address, because port 0 picks a free
-/// port.
+/// Binds the socket specified by `[link] listen`. Also returns the local address, since port 0
+/// picks a free port.
 pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindError> {
     let address: SocketAddr = listen.parse().map_err(|_| BindError::Address(listen.to_owned()))?;
     let failed = |source| BindError::Socket { address: listen.to_owned(), source };
@@ -92,6 +94,7 @@ pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindErr
     if let Err(error) = state.set_recv_buffer_size((&socket).into(), SOCKET_BYTES) {
         debug!(%error, "the link keeps the default receive buffer");
     }
+
     let (config, server) = (reset::endpoint_config(&keys.link()), server_config(keys)?);
     let endpoint =
         Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(failed)?;
@@ -106,6 +109,7 @@ fn server_config(keys: &Keys) -> Result<ServerConfig, TlsSetupError> {
         .max_incoming(PENDING_SESSIONS)
         .incoming_buffer_size(INCOMING_BYTES)
         .incoming_buffer_size_total(INCOMING_BYTES_TOTAL);
+
     let mut transport = TransportConfig::default();
     transport
         .max_idle_timeout(IdleTimeout::try_from(LINK_IDLE).ok())
@@ -132,6 +136,7 @@ impl Gateway {
         let contact = Arc::new(Contact::new(shared.store.dialect()));
         let (entrance, upgrades) = Entrance::new(contact.clone());
         let upgrades = Some(upgrades);
+
         Ok(Self {
             shared,
             registry,
@@ -146,12 +151,12 @@ impl Gateway {
         })
     }
 
-    /// The way in for WebSockets.
+    /// Returns the handle through which the HTTP server passes WebSockets to this gateway.
     pub fn entrance(&self) -> Entrance {
         self.entrance.clone()
     }
 
-    /// Accepts agents until `stop`. Then lets each session finish its work and waits for it.
+    /// Accepts agents until `stop` is cancelled, then waits for all sessions to finish their work.
     pub fn run(mut self, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let upgrades = self.upgrades.take();
@@ -167,6 +172,7 @@ impl Gateway {
                     )
                 }
             });
+
             tokio::select! {
                 () = stop.cancelled() => {}
                 () = gateway.accept(&sessions, &stop) => {}
@@ -174,14 +180,17 @@ impl Gateway {
                 () = gateway.contact.probe(&gateway.shared.store) => {}
                 () = gateway.send_away() => {}
             }
+
             // Refuse new connections and keep the existing ones.
             gateway.endpoint.set_server_config(None);
             sessions.close();
             sessions.wait().await;
+
             after_sessions.cancel();
             if let Err(error) = rounds.await {
                 error!(%error, "the gateway's polling task failed");
             }
+
             gateway.endpoint.close(VarInt::from_u32(0), b"the control plane is stopping");
             if tokio::time::timeout(SHUTDOWN / 2, gateway.endpoint.wait_idle()).await.is_err() {
                 debug!("some agents did not confirm that the link closed");
@@ -196,6 +205,7 @@ impl Gateway {
                 incoming.refuse();
                 continue;
             }
+
             let under_way = PENDING_SESSIONS - room.available_permits();
             if under_way > RETRY_ABOVE && !incoming.remote_address_validated() {
                 self.count_handshake(Handshake::Retry);
@@ -204,6 +214,7 @@ impl Gateway {
                 }
                 continue;
             }
+
             let Ok(permit) = room.clone().try_acquire_owned() else {
                 self.count_handshake(Handshake::Full);
                 incoming.refuse();
@@ -235,7 +246,7 @@ impl Gateway {
         }
     }
 
-    /// Ends all sessions whenever the database is lost.
+    /// Closes all sessions whenever the database is unreachable.
     async fn send_away(&self) {
         loop {
             tokio::time::sleep(GATEWAY_POLL / 2).await;
@@ -260,7 +271,7 @@ impl Gateway {
         }
     }
 
-    /// Limits the time of a handshake, and counts its result.
+    /// Runs a handshake with a timeout and records its outcome in the metrics.
     async fn handshake<T, E: std::fmt::Display>(
         &self,
         handshake: impl Future<Output = Result<T, E>>,

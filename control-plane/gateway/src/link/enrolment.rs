@@ -1,8 +1,8 @@
-//! Turns a token into an agent, as often as the token allows.
+//! Enrols agents with a token, up to the token's usage limit.
 //!
-//! One transaction locks the token, adds the agent and its lanes, and counts the use. If
-//! the same key asks again, it gets the same answer however late, because the agent cannot know
-//! whether its first attempt arrived.
+//! A single transaction locks the token, inserts the agent and its lanes, and records the use. A
+//! repeated request with the same key gets the same response, however much later it arrives,
+//! because the agent can't know whether its first attempt was received.
 
 use super::{agent_keys, refusal};
 use crate::limits::TRANSACTION_ATTEMPTS;
@@ -15,7 +15,7 @@ use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::token;
 use hyperverge_protocol::wire::{EnrollRequest, Refusal, RefusalCode};
 
-/// The answer to a request.
+/// The result of an enrolment request.
 #[derive(Debug)]
 pub(super) enum Outcome {
     Enrolled {
@@ -27,7 +27,8 @@ pub(super) enum Outcome {
     Refused(Refusal),
 }
 
-/// Enrols the agent that holds `key` with the token of `request`, which is already checked.
+/// Enrols the agent that owns `key` using the token in `request`. The request must already be
+/// validated.
 pub(super) async fn enroll(
     store: &Store,
     key: &VerifyingKey,
@@ -36,7 +37,7 @@ pub(super) async fn enroll(
     let mut attempt = 1;
     loop {
         match try_enroll(store, key, request).await {
-            // Conflict: the same key enrolled at the same time with another token.
+            // A conflict means that the same key enrolled concurrently with a different token.
             Err(StoreError::Conflict | StoreError::Busy(_)) if attempt < TRANSACTION_ATTEMPTS => {
                 attempt += 1;
             }
@@ -56,6 +57,7 @@ async fn try_enroll(
     let Some(token) = tokens::lock_by_secret(&mut tx, hash.to_vec()).await? else {
         return Ok(refused(RefusalCode::TokenUnknown, "token is not known here"));
     };
+
     let known = agents::find_by_key(&mut tx, &key_id).await?;
     let agent_id = known.as_ref().map_or(key_id, |agent| agent.id.clone());
     let now = tx.now().await?;
@@ -63,6 +65,7 @@ async fn try_enroll(
     if let Some(refusal) = barred.or_else(|| judge(&token, known.as_ref(), now)) {
         return Ok(Outcome::Refused(refusal));
     }
+
     let new = known.is_none();
     if new {
         insert(&mut tx, &token, &agent_id, key, request, now).await?;
@@ -71,6 +74,7 @@ async fn try_enroll(
         tokens::spend(&mut tx, &token, &agent_id, now).await?;
     }
     agents::trust(&mut tx, &agent_id, &token.trusted_keys).await?;
+
     let region = regions::get(&mut tx, token.organisation, token.region_id).await?;
     tx.commit().await?;
     let region = region.map(|region| region.name).unwrap_or_default();
@@ -81,11 +85,12 @@ fn has_used(token: &Claimable, known: Option<&Agent>) -> bool {
     known.is_some_and(|it| it.token_id == Some(token.id) || token.used_by.as_ref() == Some(&it.id))
 }
 
-/// Returns the reason why this token may not enrol this agent.
+/// Returns a rejection if the token can't be used to enrol this agent.
 fn judge(token: &Claimable, known: Option<&Agent>, now: Timestamp) -> Option<Refusal> {
     if has_used(token, known) {
         return None;
     }
+
     if token.used >= token.uses {
         let message = match token.uses {
             1 => "token was used by another agent".to_owned(),
@@ -96,6 +101,7 @@ fn judge(token: &Claimable, known: Option<&Agent>, now: Timestamp) -> Option<Ref
     if token.expires_at <= now {
         return Some(refusal::fatal(RefusalCode::TokenExpired, "token is expired"));
     }
+
     let elsewhere = known.filter(|agent| {
         agent.organisation_id != token.organisation || agent.region_id != token.region_id
     })?;

@@ -1,4 +1,4 @@
-//! Takes the WebSockets of agents from the HTTP listener, and passes them to the gateway.
+//! Passes agent WebSockets from the HTTP listener to the gateway.
 
 use super::contact::Contact;
 use crate::limits::PENDING_WEBSOCKETS;
@@ -11,7 +11,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
-/// A connection whose upgrade is under way.
+/// A connection that is being upgraded to a WebSocket.
 #[derive(Debug)]
 pub(super) struct Upgrade {
     pub(super) upgraded: OnUpgrade,
@@ -19,7 +19,7 @@ pub(super) struct Upgrade {
     pub(super) pending: OwnedSemaphorePermit,
 }
 
-/// The way from the HTTP listener to the gateway of this process.
+/// A handle through which the HTTP listener passes WebSockets to the gateway in the same process.
 #[derive(Debug, Clone)]
 pub struct Entrance {
     upgrades: mpsc::Sender<Upgrade>,
@@ -33,12 +33,13 @@ impl Entrance {
         (Self { upgrades, room: Arc::new(Semaphore::new(PENDING_WEBSOCKETS)), contact }, waiting)
     }
 
-    /// Answers a request for the link's path. `address` is that of the client.
+    /// Handles a WebSocket upgrade request from the client at `address`.
     pub fn answer(&self, mut request: Request, address: IpAddr) -> Response {
         let Some(response) = websocket::response(&request) else {
             let text = "Agents connect here with a WebSocket.\n";
             return (StatusCode::UPGRADE_REQUIRED, text).into_response();
         };
+
         let pending = self.room.clone().try_acquire_owned().ok();
         let is_taken = pending.filter(|_| !self.contact.sends_away()).is_some_and(|pending| {
             let upgraded = hyper::upgrade::on(&mut request);

@@ -1,4 +1,5 @@
-//! Reads and writes frames. Checks the length of a frame before allocating memory for it.
+//! Reads and writes length-prefixed frames. A frame's length is validated before memory is
+//! allocated for it.
 
 use crate::limits::{FAREWELL, FRAME_WRITE};
 use bytes::BytesMut;
@@ -12,20 +13,20 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 /// The receiving half of a session's stream.
 pub(super) type Reader = Box<dyn AsyncRead + Send + Unpin>;
 
-/// Why there is no next frame.
+/// An error from reading a frame.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ReadError {
-    /// The peer ended the stream or the connection.
+    /// The peer closed the stream or the connection.
     #[error("the peer left: {0}")]
     Left(String),
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// This version does not know the kind of the frame.
+    /// The frame's type is not known to this version.
     #[error("frame body is missing or of an unknown kind")]
     Unknown,
 }
 
-/// Why a frame could not be sent.
+/// An error from writing a frame.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WriteError {
     #[error("the peer left: {0}")]
@@ -56,9 +57,10 @@ async fn read_exact(stream: &mut Reader, into: &mut [u8]) -> Result<(), ReadErro
 /// The sending half of a session's stream.
 pub(super) struct Writer {
     stream: Box<dyn AsyncWrite + Send + Unpin>,
-    /// Ends when the peer has received the end of the stream.
+    /// Resolves once the peer has received the end of the stream.
     delivered: BoxFuture<'static, ()>,
-    /// True while a frame is incomplete. The peer would read any other bytes as the rest of it.
+    /// Set while a frame is partially written. Nothing else may be sent, because the peer would
+    /// parse it as the rest of that frame.
     torn: bool,
 }
 
@@ -70,18 +72,21 @@ impl Writer {
         Self { stream, delivered, torn: false }
     }
 
-    /// Sends one message. Fails if the peer does not read for [`FRAME_WRITE`]. After a cancelled
-    /// call, nothing more can be sent.
+    /// Sends a message, failing if the write doesn't complete within [`FRAME_WRITE_TIMEOUT`].
+    ///
+    /// Not cancel safe: if this call is cancelled, all later writes fail.
     pub(super) async fn write(&mut self, body: control_frame::Body) -> Result<(), WriteError> {
         if self.torn {
             return Err(WriteError::Stuck);
         }
+
         let bytes = frame::encode(&ControlFrame { body: Some(body) })?;
         self.torn = true;
         let writing = async {
             self.stream.write_all(&bytes).await?;
             self.stream.flush().await
         };
+
         match tokio::time::timeout(FRAME_WRITE, writing).await {
             Ok(Ok(())) => {
                 self.torn = false;
@@ -92,7 +97,7 @@ impl Writer {
         }
     }
 
-    /// Ends the stream, and waits up to [`FAREWELL`] until the peer has received everything.
+    /// Finishes the stream and waits up to [`CLOSE_TIMEOUT`] for the peer to receive all data.
     pub(super) async fn finish(mut self) {
         let finishing = async {
             if !self.torn && self.stream.shutdown().await.is_ok() {

@@ -1,4 +1,4 @@
-//! Checks what an agent says about itself.
+//! Validates the metadata in an agent's enrolment request and `Hello`.
 
 use crate::limits::HELLO_BATCH_NUMBER;
 use hyperverge_protocol::limits::{CAPABILITIES, SHORT_TEXT_BYTES};
@@ -7,7 +7,7 @@ use hyperverge_protocol::token;
 use hyperverge_protocol::wire::{EnrollRequest, Hello};
 
 const ID_BYTES: usize = 16;
-/// Live and backlog.
+/// Number of lanes per agent: one for live results and one for the backlog.
 const LANES: usize = 2;
 
 pub(super) fn check_enroll(request: &EnrollRequest) -> Result<(), FieldProblem> {
@@ -30,12 +30,14 @@ pub(super) fn check_hello(hello: &Hello) -> Result<(), FieldProblem> {
     if i64::try_from(hello.set_version).is_err() {
         return problem("hello.set_version", "must be below 2^63");
     }
+
     if hello.lanes.len() > LANES {
         return problem("hello.lanes", "must hold each lane at most once");
     }
     if hello.lanes.iter().any(|lane| lane.next_number > HELLO_BATCH_NUMBER) {
         return problem("hello.lanes.next_number", "must be at most 2^53");
     }
+
     if hello.capabilities.len() > CAPABILITIES {
         return problem("hello.capabilities", "must hold at most 64 entries");
     }

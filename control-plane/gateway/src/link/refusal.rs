@@ -1,4 +1,4 @@
-//! Builds the refusals that agents receive.
+//! Constructors for the rejections sent to agents.
 
 use super::frames::ReadError;
 use hyperverge_control_base::telemetry;
@@ -10,23 +10,24 @@ use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{Refusal, RefusalCode};
 use std::time::Duration;
 
-/// A refusal that ends the session.
+/// Creates a rejection that closes the session.
 pub(super) fn fatal(code: RefusalCode, message: impl Into<String>) -> Refusal {
     Refusal { code: code.into(), message: message.into(), fatal: true, ..Refusal::default() }
 }
 
-/// Ends the session. The agent may connect again after `wait`.
+/// Creates a rejection that closes the session and tells the agent to reconnect after
+/// `retry_after`.
 pub(super) fn busy(message: &str, wait: Duration) -> Refusal {
     let retry_after_ms = u32::try_from(wait.as_millis()).unwrap_or(u32::MAX);
     Refusal { retry_after_ms, ..fatal(RefusalCode::Busy, message) }
 }
 
-/// Names the field and the rule that it breaks.
+/// Creates a rejection that identifies an invalid field and the rule it violates.
 pub(super) fn malformed(problem: &FieldProblem) -> Refusal {
     fatal(RefusalCode::Malformed, problem.to_string())
 }
 
-/// The agent is revoked or quarantined.
+/// Creates the rejection for a revoked or quarantined agent.
 pub(super) fn barred(state: AgentState, reason: Option<&str>) -> Refusal {
     let code = match state {
         AgentState::Quarantined => RefusalCode::Quarantined,
@@ -37,7 +38,8 @@ pub(super) fn barred(state: AgentState, reason: Option<&str>) -> Refusal {
     fatal(code, format!("this agent is {}{because}", state.as_str()))
 }
 
-/// The control plane failed. The log has the error; the agent learns only that it must retry.
+/// Logs a database error and creates a rejection that tells the agent to retry, without exposing
+/// the error.
 pub(super) fn internal(error: &StoreError) -> Refusal {
     error!(error = telemetry::chain(error), "the link cannot query the database");
     let wait = Duration::from_secs(5);
@@ -47,7 +49,7 @@ pub(super) fn internal(error: &StoreError) -> Refusal {
     }
 }
 
-/// The refusal for a frame that cannot be read; `None` if the peer just left.
+/// Returns the rejection for an invalid frame, or `None` if the peer simply disconnected.
 pub(super) fn unreadable(error: &ReadError) -> Option<Refusal> {
     match error {
         ReadError::Left(_) => None,

@@ -1,8 +1,8 @@
-//! The sessions of this gateway. Each agent has one, its newest.
+//! Tracks the latest session of each agent connected to this gateway.
 //!
-//! The gateway speaks to a session through its [`Line`]: it announces newer sets and open orders,
-//! and ends the session. A session reports heartbeats, accepted sets and sent orders to the
-//! registry. [`super::reports`] writes these reports together once a second.
+//! The gateway uses [`SessionSignals`] to notify a session of new assignment sets and open orders,
+//! or to close it. Sessions record heartbeats, accepted sets and sent orders in the registry, and
+//! [`super::reports`] flushes these to the database once per second.
 
 use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::{AgentSessionId, ConfirmationId, OrganisationId};
@@ -13,10 +13,10 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 
-/// Why the gateway ends a session.
+/// The reason why the gateway closes a session.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Ending {
-    /// The newer session may be on another replica.
+    /// The agent has started a newer session, possibly on another replica.
     #[error("this key has a newer session")]
     Superseded,
     #[error("this agent has a new key")]
@@ -27,24 +27,24 @@ pub(super) enum Ending {
     CutOff,
 }
 
-/// What a session receives from the gateway.
+/// The channels on which a session receives updates from the gateway.
 #[derive(Debug)]
 pub(super) struct Line {
     pub(super) ending: watch::Receiver<Option<Ending>>,
-    /// The version of the newest stored set.
+    /// The version of the latest stored assignment set.
     pub(super) newest_set: watch::Receiver<i64>,
-    /// The agent's open orders, sent or not.
+    /// All of the agent's open orders, including those already sent.
     pub(super) orders: watch::Receiver<Vec<OpenOrder>>,
 }
 
-/// What a session reports, with the newest value of each.
+/// Session state waiting to be written to the database. Newer values overwrite older values.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Report {
-    /// The wall-clock skew of the newest heartbeat.
+    /// The agent's wall-clock skew as of its latest heartbeat.
     pub(super) heartbeat_skew_ms: Option<TimeDelta>,
     pub(super) accepted_set: Option<i64>,
     pub(super) trusted_keys: Option<Fingerprints>,
-    /// Rounds of confirmation checks whose orders were sent.
+    /// IDs of the confirmation rounds whose orders have been sent.
     pub(super) sent_confirmations: Vec<ConfirmationId>,
 }
 
@@ -57,7 +57,7 @@ impl Report {
     }
 }
 
-/// A session that has something to report.
+/// A report waiting to be written, together with the session that produced it.
 #[derive(Debug)]
 pub(super) struct Reporter {
     pub(super) agent_id: String,
@@ -68,7 +68,7 @@ pub(super) struct Reporter {
 
 #[derive(Debug)]
 struct Entry {
-    /// The fingerprint of the key that the agent has shown.
+    /// Fingerprint of the key that the agent authenticated with.
     key_id: String,
     organisation_id: OrganisationId,
     session_id: AgentSessionId,
@@ -82,7 +82,7 @@ struct Entry {
 pub(super) struct Registry(Mutex<BTreeMap<String, Entry>>);
 
 impl Registry {
-    /// Adds the agent's session, and ends an older one on this gateway.
+    /// Registers a session, evicting the agent's previous session on this gateway.
     pub(super) fn join(
         &self,
         agent_id: &str,
@@ -102,7 +102,7 @@ impl Registry {
         Line { ending: ending_line, newest_set: newest_set_line, orders: orders_line }
     }
 
-    /// Removes the session, unless a newer one has replaced it.
+    /// Removes a session, unless it has been superseded.
     pub(super) fn leave(&self, agent_id: &str, session_id: AgentSessionId) {
         let mut entries = self.entries();
         if entries.get(agent_id).is_some_and(|entry| entry.session_id == session_id) {
@@ -110,7 +110,7 @@ impl Registry {
         }
     }
 
-    /// Changes the session's report, unless a newer session has replaced it.
+    /// Updates a session's report, unless the session has been superseded.
     pub(super) fn note(
         &self,
         agent_id: &str,
@@ -123,7 +123,7 @@ impl Registry {
         }
     }
 
-    /// Takes all reports that are not empty.
+    /// Removes and returns all non-empty reports.
     pub(super) fn take_reports(&self) -> Vec<Reporter> {
         let mut reporters = Vec::new();
         for (agent_id, entry) in self.entries().iter_mut() {
@@ -140,7 +140,7 @@ impl Registry {
         reporters
     }
 
-    /// Puts back reports that could not be written. Newer values win.
+    /// Requeues reports after a failed write. Values recorded in the meantime take precedence.
     pub(super) fn return_reports(&self, reporters: Vec<Reporter>) {
         for Reporter { agent_id, session_id, report, .. } in reporters {
             self.note(&agent_id, session_id, |newer| {
@@ -152,7 +152,7 @@ impl Registry {
         }
     }
 
-    /// The agents that have a session here.
+    /// Returns the IDs of the agents connected to this gateway.
     pub(super) fn agent_ids(&self) -> Vec<String> {
         self.entries().keys().cloned().collect()
     }
@@ -161,7 +161,8 @@ impl Registry {
         self.entries().len()
     }
 
-    /// Asks the agent's session to end. With `session_id`, only that session.
+    /// Signals the agent's session to close. If `session_id` is given, only that session is
+    /// affected.
     pub(super) fn end(&self, agent_id: &str, session_id: Option<AgentSessionId>, why: Ending) {
         let entries = self.entries();
         let entry = entries.get(agent_id);
@@ -174,7 +175,7 @@ impl Registry {
         }
     }
 
-    /// Ends the agent's session unless it has this key.
+    /// Evicts the agent's session if it authenticated with a key other than `key_id`.
     pub(super) fn require_key(&self, agent_id: &str, key_id: &str) {
         let other = |entry: &Entry| (entry.key_id != key_id).then_some(entry.session_id);
         let session_id = self.entries().get(agent_id).and_then(other);
@@ -183,7 +184,7 @@ impl Registry {
         }
     }
 
-    /// Announces the newest set to the agent's session.
+    /// Notifies the agent's session of the latest assignment set version.
     pub(super) fn announce_set(&self, agent_id: &str, version: i64) {
         if let Some(entry) = self.entries().get(agent_id) {
             entry.newest_set.send_if_modified(|known| {
@@ -194,7 +195,7 @@ impl Registry {
         }
     }
 
-    /// Gives each session the open orders of its agent. An agent that `orders` lacks has none.
+    /// Replaces each session's open orders. Agents missing from `orders` get an empty list.
     pub(super) fn announce_orders(&self, mut orders: BTreeMap<String, Vec<OpenOrder>>) {
         for (agent_id, entry) in self.entries().iter() {
             let open = orders.remove(agent_id).unwrap_or_default();
@@ -225,10 +226,12 @@ mod tests {
         let newer = registry.join("a", "a".into(), organisation, second);
         assert_eq!(*older.ending.borrow(), Some(Ending::Superseded));
         assert_eq!(*newer.ending.borrow(), None);
+
         registry.leave("a", first);
         registry.note("a", first, |report| report.accepted_set = Some(1));
         assert_eq!(registry.len(), 1);
         assert!(registry.take_reports().is_empty(), "the older one cannot speak for the newer");
+
         registry.leave("a", second);
         assert_eq!(registry.len(), 0);
     }
@@ -243,9 +246,11 @@ mod tests {
             report.heartbeat_skew_ms = Some(TimeDelta::from_millis(5))
         });
         registry.note("a", session, |report| report.accepted_set = Some(7));
+
         let taken = registry.take_reports();
         registry.note("a", session, |report| report.accepted_set = Some(8));
         registry.return_reports(taken);
+
         let report = registry.take_reports().remove(0).report;
         assert_eq!(
             (report.heartbeat_skew_ms, report.accepted_set),

@@ -1,6 +1,7 @@
-//! Once a second, writes what all sessions of this gateway reported, in one transaction.
+//! Flushes all sessions' reports to the database once per second, in a single transaction.
 //!
-//! In a large outage, it can wait for seconds, because a commit of results locks its agents.
+//! During a large outage a flush can block for seconds, because ingest transactions lock the same
+//! agent rows.
 
 use super::endpoint::Gateway;
 use super::registry::{Ending, Reporter};
@@ -12,7 +13,7 @@ use hyperverge_logging::warn;
 use std::collections::BTreeSet;
 use tokio_util::sync::CancellationToken;
 
-/// Runs until `stop`, and then once more for the last reports.
+/// Flushes reports until `stop` is cancelled, then flushes one final time.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     let mut is_failing = false;
     loop {
@@ -34,13 +35,14 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
                 gateway.registry.return_reports(reporters);
             }
         }
+
         if is_last {
             return;
         }
     }
 }
 
-/// Returns the sessions that are still the newest of their agent.
+/// Writes the reports and returns the IDs of the sessions that haven't been superseded.
 async fn write(
     store: &Store,
     reporters: &[Reporter],
@@ -48,11 +50,13 @@ async fn write(
     if reporters.is_empty() {
         return Ok(BTreeSet::new());
     }
+
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let reports: Vec<_> = reporters.iter().map(session_report).collect();
     let newest = agents::store_reports(&mut tx, &reports, now).await?;
-    // Ingest also locks agents before orders. In another order, the two could deadlock.
+
+    // Lock agents before orders, as ingest does, to avoid deadlocks.
     for Reporter { agent_id, organisation_id, report, .. } in reporters {
         if let Some(trusted) = &report.trusted_keys {
             agents::trust(&mut tx, agent_id, trusted).await?;
@@ -62,6 +66,7 @@ async fn write(
             confirmations::sent(&mut tx, *organisation_id, agent_id, ids, now).await?;
         }
     }
+
     tx.commit().await?;
     Ok(newest)
 }

@@ -1,13 +1,13 @@
-//! Lets agents notice at once that the gateway has restarted.
+//! Lets agents detect a gateway restart immediately.
 //!
-//! After a crash the new process does not know the old sessions, and agents would send in vain
-//! until their idle timeout. QUIC solves this with the stateless reset (RFC 9000, 10.3). Its token
-//! must be the same in both processes, and so must the key of the connection ids. Both are
-//! therefore derived from the link key, which outlives the process.
+//! After a crash, the new process doesn't recognise existing connections, so agents would keep
+//! sending until their idle timeout. QUIC's stateless reset (RFC 9000, section 10.3) solves this,
+//! provided that both processes use the same reset tokens and connection ID key. These are
+//! therefore derived from the persistent link key.
 //!
-//! Replicas that share a link key can reset each other's connections. Only somebody who sees an
-//! agent's packets could abuse that, and they could drop the packets anyway. If a load balancer
-//! moves an agent to another replica, the reset makes the agent connect again, as it should.
+//! Replicas that share a link key can reset each other's connections. Only an on-path attacker
+//! could exploit this, and they could already drop the agent's packets. If a load balancer moves an
+//! agent to another replica, the reset correctly makes the agent reconnect.
 
 use ed25519_dalek::SigningKey;
 use hmac::{Hmac, KeyInit, Mac};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 const RESET_KEY: &[u8] = b"hyperverge link stateless reset key\0";
 const CONNECTION_IDS: &[u8] = b"hyperverge link connection ids\0";
 
-/// Configures the connection ids, and the resets for connections of an earlier process.
+/// Returns an endpoint configuration that can recognise and reset a previous process's connections.
 pub(super) fn endpoint_config(link: &SigningKey) -> EndpointConfig {
     let mut config = EndpointConfig::new(Arc::new(ResetKey(derived(link, RESET_KEY))));
     let link = link.clone();
@@ -38,7 +38,7 @@ fn derived(link: &SigningKey, purpose: &[u8]) -> [u8; 32] {
     Sha256::new().chain_update(purpose).chain_update(link.as_bytes()).finalize().into()
 }
 
-/// HMAC-SHA256 with its own key.
+/// The HMAC-SHA256 key used to generate stateless reset tokens.
 struct ResetKey([u8; 32]);
 
 impl ResetKey {

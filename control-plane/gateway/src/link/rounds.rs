@@ -1,7 +1,8 @@
-//! Once a second, writes that this gateway is running, and reads what concerns its sessions.
+//! The poll loop, which writes the gateway's heartbeat and loads updates for its sessions once per
+//! second.
 //!
-//! One transaction reads revocations, newer sets and open orders for all of them. A round waits for
-//! no lock of an agent. A signal on `wake.gateway` starts one early.
+//! A single transaction reads revocations, new assignment sets and open orders for all sessions.
+//! Polling never waits for a lock on an agent. Signalling `wake.gateway` triggers an early poll.
 
 use super::endpoint::Gateway;
 use super::registry::Ending;
@@ -16,17 +17,19 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-/// A round reads about each session, so the shortest pause after it grows with their number.
+/// Minimum delay between polls for each connected session, since polls get more expensive with more
+/// sessions.
 const PAUSE_PER_SESSION: Duration = Duration::from_micros(400);
 
-/// Runs until `stop`, and then once more.
+/// Polls until `stop` is cancelled, then polls one final time.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     let mut failing = false;
     let mut sign = GatewayHeartbeat { run: clock::new_id(), given: None };
     loop {
         let last = stop.is_cancelled();
         let outcome = round(gateway, &mut sign).await;
-        // Logged once for each outage.
+
+        // Log only the start and end of a database outage.
         match (&outcome, failing) {
             (Err(error), false) => {
                 let error = telemetry::chain(error);
@@ -39,6 +42,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
         if last {
             return;
         }
+
         let sessions = u32::try_from(gateway.registry.len()).unwrap_or(u32::MAX);
         let pause = PAUSE_PER_SESSION.saturating_mul(sessions).min(GATEWAY_POLL);
         let woken = async {
@@ -53,17 +57,18 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     }
 }
 
-/// Shows that this gateway receives heartbeats. Without a live gateway, no agent is marked lost.
+/// Signals that this gateway is available to receive agent heartbeats. Agents are only marked
+/// offline while a gateway is live.
 struct GatewayHeartbeat {
-    /// Identifies this run of the gateway.
+    /// A unique ID generated each time the gateway starts.
     run: ProcessId,
-    /// When it was last written.
+    /// When the heartbeat was last written to the database.
     given: Option<Instant>,
 }
 
 impl GatewayHeartbeat {
-    /// Signals may start rounds more often, but the heartbeat needs no more than one write for each
-    /// poll.
+    /// Returns `true` if a full poll interval has passed since the last write. Early polls don't
+    /// need to write a heartbeat.
     fn is_due(&self) -> bool {
         self.given.is_none_or(|given| given.elapsed() >= GATEWAY_POLL)
     }
@@ -89,17 +94,20 @@ async fn write(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), Sto
         presence::note_delay(&mut tx).await?;
     }
     tx.commit().await?;
+
     sign.given = Some(clock::monotonic());
     gateway.contact.note();
     Ok(())
 }
 
-/// Reads which agents are revoked or quarantined, which have newer keys or sets, and which orders are open.
+/// Loads revocations, quarantines, key changes, set versions and open orders, and forwards them to
+/// the sessions.
 async fn look(gateway: &Gateway) -> Result<(), StoreError> {
     let ids = gateway.registry.agent_ids();
     if ids.is_empty() {
         return Ok(());
     }
+
     let mut tx = gateway.shared.store.read().await?;
     for (agent_id, state) in agents::barred(&mut tx, ids.clone()).await? {
         gateway.registry.end(&agent_id, None, Ending::Barred(state));
@@ -110,6 +118,7 @@ async fn look(gateway: &Gateway) -> Result<(), StoreError> {
     for (agent_id, version) in assignments::set_versions(&mut tx, ids.clone()).await? {
         gateway.registry.announce_set(&agent_id, version);
     }
+
     let now = tx.now().await?;
     let mut orders: BTreeMap<String, Vec<OpenOrder>> = BTreeMap::new();
     let open =

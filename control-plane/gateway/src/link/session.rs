@@ -1,9 +1,8 @@
-//! One agent's session, from its Welcome to its end.
+//! An agent's session, from the `Welcome` frame until the connection closes.
 //!
-//! One task reads frames. This one does everything else, so the agent receives answers in the order
-//! in which they were decided. Batches are submitted as they arrive and answered in the same order.
-//! When too many are under way, the session stops reading, and flow control slows the agent
-//! down.
+//! A separate task reads frames. The session task does everything else, so responses are sent in
+//! the order in which they were produced. Batches are submitted and acknowledged in arrival order.
+//! When too many are in flight, the session stops reading and flow control slows the agent down.
 
 mod answers;
 mod end;
@@ -42,7 +41,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-/// A session that was admitted and welcomed.
+/// An established session with an admitted agent.
 pub(super) struct Session<'g> {
     gateway: &'g Gateway,
     admitted: &'g Admitted,
@@ -55,8 +54,10 @@ pub(super) struct Session<'g> {
     learns_addresses: bool,
     key_changes: KeyChanges,
     trusted_keys: Fingerprints,
-    /// Open orders that this session has sent. The next session sends them again, because nobody
-    /// knows what arrived. The agent runs each round only once.
+    /// IDs of the open orders sent in this session.
+    ///
+    /// Delivery isn't acknowledged, so the next session resends them. This is safe because the
+    /// agent runs each round only once.
     sent_orders: BTreeSet<Uuid>,
     heard: Instant,
 }
@@ -79,6 +80,7 @@ impl<'g> Session<'g> {
         let answers = FuturesOrdered::new();
         let heard = clock::monotonic();
         let sent_orders = BTreeSet::new();
+
         Self {
             gateway,
             admitted,
@@ -96,14 +98,18 @@ impl<'g> Session<'g> {
         }
     }
 
-    /// Runs until the agent leaves, breaks the protocol or must disconnect. After a goodbye or a
-    /// shutdown, batches under way are answered first. Returns the stream for the farewell.
+    /// Runs until the agent disconnects, violates the protocol or is evicted.
+    ///
+    /// After a `Goodbye` or during shutdown, in-flight batches are acknowledged first. Returns the
+    /// writer so that the caller can send the close reason.
     pub(super) async fn run(mut self, recv: Reader, stop: &CancellationToken) -> (End, Writer) {
         let (sender, mut frames) = mpsc::channel(1);
         let reader = tokio::spawn(read(recv, sender));
         let mut ending = self.line.ending.clone();
+
         let end = loop {
-            // End the session at once, even if a write waits for an agent that does not read.
+            // Eviction must take effect immediately, even if a write is blocked on an agent that
+            // has stopped reading.
             let stepped = tokio::select! {
                 biased;
                 Ok(ordered) = ending.wait_for(Option::is_some) => match &*ordered {
@@ -116,6 +122,7 @@ impl<'g> Session<'g> {
                 break end;
             }
         };
+
         reader.abort();
         if matches!(end, End::Stopping | End::Left(_)) {
             self.finish_answers().await;
@@ -143,7 +150,8 @@ impl<'g> Session<'g> {
             () = self.sets.due() => self.send_newest_set().await,
             Ok(()) = self.settings.changed() => self.send_addresses().await,
             () = self.key_changes.next() => self.follow_keys().await,
-            // Comes after the set, which may hold the monitor of the order.
+            // Send orders after assignment sets, because an order may refer to a monitor in the new
+            // set.
             Ok(()) = self.line.orders.changed() => self.send_orders().await,
             frame = frames.recv(), if self.answers.len() < SESSION_BATCHES => match frame {
                 Some(Ok(body)) => self.handle(body).await,
@@ -196,6 +204,7 @@ impl<'g> Session<'g> {
         let now = self.gateway.clock.now_ms();
         let skew = Timestamp::from_millis(heartbeat.wall_time_ms).saturating_since(now);
         self.note(|report| report.heartbeat_skew_ms = Some(skew));
+
         let share = BACKLOG_CREDITS / self.gateway.registry.len().max(1);
         let reply = HeartbeatReply {
             boot_time_ms: heartbeat.boot_time_ms,
@@ -231,8 +240,10 @@ impl<'g> Session<'g> {
         Ok(self.send.write(body).await?)
     }
 
-    /// Lets other agents take over. Returns whether there is one. If this fails, the monitors move
-    /// when the agent's heartbeats are missed.
+    /// Marks the agent as leaving so that its monitors are reassigned. Returns `true` if another
+    /// agent can take over.
+    ///
+    /// If this fails, the monitors are reassigned once the agent has missed its heartbeats.
     async fn leave(&mut self) -> bool {
         let (shared, Admitted { agent, session_id, .. }) = (&self.gateway.shared, self.admitted);
         let leaving = async {
@@ -261,8 +272,8 @@ impl<'g> Session<'g> {
         self.gateway.registry.note(&admitted.agent.id, admitted.session_id, note);
     }
 
-    /// Waits for commits that are under way, and acknowledges them if the agent still reads. The
-    /// agent sends unacknowledged batches again.
+    /// Waits for in-flight batches to commit and acknowledges them if the agent is still reading.
+    /// The agent resends any unacknowledged batches.
     async fn finish_answers(&mut self) {
         let answers = async {
             while let Some(body) = self.answers.next().await {
@@ -284,8 +295,9 @@ fn unreadable(error: &ReadError) -> End {
     }
 }
 
-/// Reads frames until the stream ends or the session does. The channel holds one frame, so an agent
-/// can make the gateway buffer at most two.
+/// Forwards frames until the stream or the session closes.
+///
+/// The channel has a capacity of one, so an agent can make the gateway buffer at most two frames.
 async fn read(mut recv: Reader, frames: mpsc::Sender<Frame>) {
     loop {
         let frame = frames::read(&mut recv).await;

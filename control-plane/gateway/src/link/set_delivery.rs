@@ -1,25 +1,26 @@
-//! Which set a session has sent, and when it is sent again.
+//! Tracks which assignment set a session has sent, and when to resend it.
 //!
-//! An agent that cannot store a set says nothing. So a set is repeated until it is accepted.
+//! An agent doesn't respond if it fails to store a set, so each set is resent until it is accepted.
 
 use crate::limits::SET_RESEND;
 use std::time::{Duration, Instant};
 
-/// The agent reads and stores each set whole. The next one waits this long for each kilobyte.
+/// Delay before sending another set, per kilobyte of the previous set, because the agent reads and
+/// stores each set in full.
 const PAUSE_PER_KILOBYTE: Duration = Duration::from_micros(250);
 
-/// The sets of one session.
+/// The delivery state of a session's assignment sets.
 #[derive(Debug)]
 pub(super) struct SetDelivery {
-    /// The set that the agent works from.
+    /// Version of the set that the agent is currently running.
     pub(super) held: i64,
-    /// The newest set that it holds or was sent.
+    /// Highest version that the agent already has or has been sent.
     pub(super) sent: i64,
-    /// When that is sent again, and after what pause.
+    /// The next resend deadline and the current backoff delay.
     resend: Option<(Instant, Duration)>,
-    /// When the next set may be sent.
+    /// The earliest time at which the next set may be sent.
     earliest: Option<Instant>,
-    /// A newer set waits for that time.
+    /// Whether a newer set is waiting to be sent at `not_before`.
     is_postponed: bool,
 }
 
@@ -28,7 +29,8 @@ impl SetDelivery {
         Self { held, sent: held, resend: None, earliest: None, is_postponed: false }
     }
 
-    /// Returns whether to send the set now. Otherwise a newer set becomes due later.
+    /// Returns `true` if the announced set should be sent now. A new set that can't be sent yet is
+    /// postponed.
     pub(super) fn handle_announced(&mut self, version: i64, now: Instant) -> bool {
         let is_early = self.earliest.is_some_and(|earliest| now < earliest);
         self.is_postponed = version > self.sent && is_early;
@@ -37,32 +39,36 @@ impl SetDelivery {
 
     pub(super) fn handle_sent(&mut self, version: i64, bytes: usize, now: Instant) {
         let kilobytes = u32::try_from(bytes / 1_000).unwrap_or(u32::MAX);
-        (self.earliest, self.is_postponed) = (Some(now + PAUSE_PER_KILOBYTE * kilobytes), false);
+        self.earliest = Some(now + PAUSE_PER_KILOBYTE * kilobytes);
+        self.is_postponed = false;
         let again = self.resend.filter(|_| version == self.sent);
         let pause = again.map_or(SET_RESEND.0, |(_, pause)| (2 * pause).min(SET_RESEND.1));
         (self.sent, self.resend) = (version, Some((now + pause, pause)));
     }
 
-    /// Returns false if no such set was sent.
+    /// Records that the agent accepted `version`. Returns `false` if that version hasn't been sent.
     pub(super) fn handle_accepted(&mut self, version: i64) -> bool {
         if version > self.sent {
             return false;
         }
         self.held = self.held.max(version);
-        self.resend.take_if(|_| version == self.sent);
+        if version == self.sent {
+            self.resend = None;
+        }
         true
     }
 
-    /// There is no set to send any more.
+    /// Cancels any pending send, because there is no longer a set to deliver.
     pub(super) fn handle_gone(&mut self) {
-        (self.resend, self.is_postponed) = (None, false);
+        self.resend = None;
+        self.is_postponed = false;
     }
 
     fn due_at(&self) -> Option<Instant> {
         if self.is_postponed { self.earliest } else { self.earliest.max(Some(self.resend?.0)) }
     }
 
-    /// Ends when the set is due again.
+    /// Waits until a set is due to be sent or resent.
     pub(super) async fn due(&self) {
         match self.due_at() {
             Some(at) => tokio::time::sleep_until(at.into()).await,

@@ -1,5 +1,6 @@
-//! Limits how often an address may present unknown tokens. Nobody can guess a token of 256 bits,
-//! but each guess costs a query.
+//! Rate limits enrolment attempts with unknown tokens.
+//!
+//! A 256-bit token can't be guessed, but each attempt costs a database query.
 
 use crate::limits::{UNKNOWN_TOKEN_ADDRESSES, UNKNOWN_TOKENS_PER_MINUTE};
 use std::collections::BTreeMap;
@@ -9,7 +10,7 @@ use std::time::{Duration, Instant};
 
 const WINDOW: Duration = Duration::from_secs(60);
 
-/// Counts unknown tokens for each address and minute.
+/// Counts attempts with unknown tokens per IP address, in one-minute windows.
 #[derive(Debug, Default)]
 pub(super) struct UnknownTokens(Mutex<BTreeMap<IpAddr, Window>>);
 
@@ -20,7 +21,7 @@ struct Window {
 }
 
 impl UnknownTokens {
-    /// How long `address` must wait; `None` if it need not.
+    /// Returns how long `address` must wait before retrying, or `None` if it isn't throttled.
     pub(super) fn wait(&self, address: IpAddr, now: Instant) -> Option<Duration> {
         let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let window = seen.get(&network(address))?;
@@ -28,10 +29,11 @@ impl UnknownTokens {
         (window.count >= UNKNOWN_TOKENS_PER_MINUTE && age < WINDOW).then(|| WINDOW - age)
     }
 
-    /// Counts an unknown token from `address`.
+    /// Records that `address` presented an unknown token.
     pub(super) fn count(&self, address: IpAddr, now: Instant) {
         let mut seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let address = network(address);
+
         if seen.len() >= UNKNOWN_TOKEN_ADDRESSES && !seen.contains_key(&address) {
             seen.retain(|_, window| now.saturating_duration_since(window.began) < WINDOW);
         }
@@ -39,6 +41,7 @@ impl UnknownTokens {
             let oldest = seen.iter().min_by_key(|(_, w)| w.began).map(|(address, _)| *address);
             seen.remove(&oldest.unwrap_or(address));
         }
+
         let window = seen.entry(address).or_insert(Window { began: now, count: 0 });
         if now.saturating_duration_since(window.began) >= WINDOW {
             *window = Window { began: now, count: 0 };
@@ -47,7 +50,8 @@ impl UnknownTokens {
     }
 }
 
-/// One client usually has a whole /64 of IPv6 addresses, so they count as one.
+/// Truncates IPv6 addresses to their /64 prefix, because a single client usually controls the whole
+/// prefix.
 fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(ip) => {

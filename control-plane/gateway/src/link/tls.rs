@@ -1,9 +1,9 @@
-//! TLS of the link, with RFC 7250 raw public keys on both sides.
+//! Mutual TLS for agent connections, using raw public keys (RFC 7250).
 //!
-//! Without certificates, nothing expires and there are no chains to verify. A client must show a
-//! well-formed ed25519 key and prove that it holds it. Whether the key is enrolled is checked
-//! later, in the database. So an unknown or revoked agent gets a readable answer, and a revocation
-//! needs no reload.
+//! Without certificates, nothing expires and there are no chains to verify. A client must present a
+//! well-formed Ed25519 key and prove possession of it. Enrolment is checked later against the
+//! database, so unknown or revoked agents get a meaningful error and revocation doesn't require a
+//! reload.
 
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
@@ -20,7 +20,7 @@ use rustls::{
 use rustls_pki_types::{CertificateDer, PrivatePkcs8KeyDer, SubjectPublicKeyInfoDer, UnixTime};
 use std::sync::Arc;
 
-/// Why the link's TLS cannot be set up.
+/// An error from configuring TLS for agent connections.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsSetupError {
     #[error("the link key is not usable for TLS")]
@@ -31,28 +31,32 @@ pub enum TlsSetupError {
     Quic,
 }
 
-/// A configuration that shows the link key of the moment, and accepts any proven ed25519 key.
+/// Builds a TLS configuration that presents the current link key and accepts any client that proves
+/// possession of an Ed25519 key.
 pub(super) fn server_config(keys: &Keys) -> Result<rustls::ServerConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     certified(&keys.link())?;
+
     let mut config = rustls::ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsSetupError::Provider)?
         .with_client_cert_verifier(Arc::new(AnyProvenKey { provider }))
         .with_cert_resolver(Arc::new(LinkKey(keys.clone())));
     config.alpn_protocols = vec![hyperverge_protocol::ALPN.to_vec()];
-    // 0-RTT can be replayed, and resumption would skip the proof of the key.
+
+    // Disable 0-RTT, which can be replayed, and session resumption, which skips the proof of key
+    // possession.
     config.max_early_data_size = 0;
     config.send_tls13_tickets = 0;
     Ok(config)
 }
 
-/// The key that the peer of `connection` proved to hold.
+/// Returns the authenticated public key of a QUIC peer.
 pub(super) fn quic_peer_key(connection: &quinn::Connection) -> Option<VerifyingKey> {
     peer_key(connection.peer_identity()?.downcast_ref::<Vec<CertificateDer<'static>>>()?)
 }
 
-/// The key among what a peer has shown.
+/// Extracts the raw public key from the peer's certificate list.
 pub(super) fn peer_key(shown: &[CertificateDer<'_>]) -> Option<VerifyingKey> {
     identity::from_spki(shown.first()?).ok()
 }

@@ -1,4 +1,4 @@
-//! The tests of the gateway through its public interface.
+//! Integration tests for the gateway's public interface.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,4 +1,4 @@
-//! Stores the agent's answers to orders for trials and traces. If that fails, the order expires.
+//! Stores the results of test runs and traceroutes. If a result can't be stored, its order expires.
 
 use super::Session;
 use hyperverge_control_base::telemetry;
@@ -16,6 +16,7 @@ impl Session<'_> {
         let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
         let Ok(id) = TrialId::from_slice(&answer.trial_id) else { return };
         let row = redacted(&answer.row);
+
         let kept = async {
             let mut tx = shared.store.begin().await?;
             trials::answer(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
@@ -26,7 +27,8 @@ impl Session<'_> {
             tx.commit().await
         };
         log_loss(id, kept.await);
-        // The agent has room for the next one.
+
+        // The agent now has capacity for another test run.
         shared.wake.trials.notify_one();
     }
 
@@ -50,7 +52,9 @@ fn log_loss(order: impl Id, kept: Result<(), StoreError>) {
     }
 }
 
-/// Older agents leave the secrets of the target in a row. A malformed one is refused when it is read.
+/// Redacts the target's secrets, which older agents leave in result rows.
+///
+/// A malformed row is returned unchanged, and is rejected later when it is read.
 fn redacted(encoded: &[u8]) -> Vec<u8> {
     let Ok(mut row) = ResultRow::decode(encoded) else { return encoded.to_vec() };
     redact_row(&mut row);

@@ -1,4 +1,4 @@
-//! Why a session ends, and what its agent hears.
+//! Reasons for closing a session, and how they are reported to the agent.
 
 use crate::link::frames::WriteError;
 use crate::link::refusal;
@@ -6,10 +6,10 @@ use crate::link::registry::Ending;
 use hyperverge_control_store::StoreError;
 use hyperverge_protocol::wire::{Refusal, RefusalCode};
 
-/// Why a session ended.
+/// The reason why a session closed.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::link) enum End {
-    /// The agent said goodbye, or its connection ended.
+    /// The agent sent `Goodbye` or its connection closed.
     #[error("the agent left: {0}")]
     Left(String),
     #[error("this process is stopping")]
@@ -34,7 +34,8 @@ impl From<StoreError> for End {
     }
 }
 
-/// The last refusal for the agent, and the code and reason that close its connection.
+/// Returns the final rejection to send, if any, and the error code and reason for closing the
+/// connection.
 pub(in crate::link) fn farewell(end: &End) -> (Option<Refusal>, u32, String) {
     let refusal = match end {
         End::Left(_) => return (None, 0, "goodbye".into()),

@@ -1,4 +1,5 @@
-//! Tells the agent the control plane's addresses and keys, and hears which keys it trusts.
+//! Sends the control plane's addresses and keys to the agent, and records which keys the agent
+//! trusts.
 
 use super::{End, Session};
 use crate::link::{addresses, agent_keys, refusal};
@@ -16,7 +17,10 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// An agent whose keys are retired leaves at once, while the operator is there to see it.
+    /// Handles a change to the control plane's keys.
+    ///
+    /// An agent that trusts only retired keys is disconnected immediately, so that the operator
+    /// sees the problem while still making the change.
     pub(super) async fn follow_keys(&mut self) -> Result<(), End> {
         for kind in [KeyKind::Link, KeyKind::Assignment] {
             let served =
@@ -35,6 +39,7 @@ impl Session<'_> {
             let problem = FieldProblem::new("trusted_keys", "must be 2 to 8 fingerprints");
             return Err(End::Refused(refusal::malformed(&problem)));
         };
+
         if trusted != self.trusted_keys {
             self.trusted_keys = trusted.clone();
             self.note(|report| report.trusted_keys = Some(trusted));

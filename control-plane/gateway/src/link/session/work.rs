@@ -1,4 +1,4 @@
-//! Sends the agent its work: sets and orders.
+//! Sends assignment sets and orders to the agent.
 
 use super::{End, Session};
 use crate::link::frames::WriteError;
@@ -23,10 +23,12 @@ impl Session<'_> {
             self.sets.handle_gone();
             return Ok(());
         };
+
         let (version, bytes) = (set.version, set.parts.iter().map(Vec::len).sum());
         for body in set_frames(set)? {
             self.send.write(body).await?;
         }
+
         self.sets.handle_sent(version, bytes, clock::monotonic());
         self.gateway.shared.metrics.link_sets_sent_total.inc();
         debug!(version, bytes, "set sent");
@@ -36,10 +38,12 @@ impl Session<'_> {
     pub(super) async fn send_orders(&mut self) -> Result<(), End> {
         let open = self.line.orders.borrow_and_update().clone();
         self.sent_orders.retain(|id| open.iter().any(|order| order.id == *id));
+
         for order in open {
             if self.sent_orders.contains(&order.id) {
                 continue;
             }
+
             let malformed = |_| WriteError::Frame(FrameError::Malformed);
             let envelope = Envelope::decode(order.envelope.as_slice()).map_err(malformed)?;
             self.sent_orders.insert(order.id);

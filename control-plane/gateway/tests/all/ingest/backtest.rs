@@ -1,4 +1,4 @@
-//! What was decided when rows came is decided again from what they left behind.
+//! Tests that replaying stored results reproduces the decisions made during ingest.
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_core::backtest::{Difference, Question, Report, count};
@@ -10,11 +10,11 @@ use hyperverge_control_store::monitors;
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 
-/// Batches of one story.
+/// Number of batches in a random scenario.
 const BATCHES: u64 = 90;
 
-/// Until the database's clock shows another millisecond: two transactions of one
-/// are told apart by nothing that is stored.
+/// Waits for the database clock to advance, because transactions within the same millisecond can't
+/// be distinguished in the stored data.
 pub(crate) async fn tick(fleet: &Fleet) {
     let began = fleet.shared.store.now().await.unwrap();
     while fleet.shared.store.now().await.unwrap() <= began {
@@ -22,7 +22,7 @@ pub(crate) async fn tick(fleet: &Fleet) {
     }
 }
 
-/// Numbers that look random and are the same each time.
+/// A deterministic pseudo-random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -32,17 +32,20 @@ impl Dice {
     }
 }
 
-/// Three probes report for a while, each in its own time, with spells of trouble.
+/// Reports random results from three agents, each at its own pace, with occasional runs of
+/// failures.
 pub(crate) async fn story(fleet: &mut Fleet, monitor: MonitorId, seed: u64) {
     let mut dice = Dice(seed);
     let mut next = [fleet.slot; 3];
     let mut trouble = [0u64; 3];
     let end = fleet.slot + 95;
+
     for _ in 0..BATCHES {
         let probe = dice.roll(3) as usize;
         if dice.roll(9) == 0 {
             trouble = [0; 3].map(|_: u64| dice.roll(6));
         }
+
         let rows = 1 + dice.roll(3) as i64;
         let mut batch = Vec::new();
         for _ in 0..rows.min(end - next[probe]) {
@@ -56,6 +59,7 @@ pub(crate) async fn story(fleet: &mut Fleet, monitor: MonitorId, seed: u64) {
             batch.push(row(monitor, next[probe], outcome));
             next[probe] += 1;
         }
+
         if !batch.is_empty() {
             fleet.report(probe, batch).await;
             tick(fleet).await;
@@ -86,12 +90,15 @@ async fn the_present_policy_finds_the_incidents_that_were_opened() {
             story(&mut fleet, monitor, seed).await;
             monitors.push(monitor);
         }
+
         let mut found = 0;
         for monitor in monitors {
             let report = ask(&fleet, monitor, question(&fleet, monitor).await).await;
             let opened = incidents_of(&fleet, monitor).await;
             assert_eq!(report.present, report.proposed);
-            // An outage is told by its worst, an incident only once it is over.
+
+            // Compare verdicts only once resolved: an outage always reports its worst verdict, but
+            // an open incident doesn't.
             let stood = |incident: &Incident| {
                 let worst = incident.resolved_at.map(|_| incident.verdict);
                 (incident.opened_at, incident.resolved_at, worst, incident.cause.clone())
@@ -105,8 +112,9 @@ async fn the_present_policy_finds_the_incidents_that_were_opened() {
                 })
                 .collect();
             assert_eq!(again, opened.iter().map(stood).collect::<Vec<_>>());
-            // What is stored of them is read as the same outages, but for the pages,
-            // which nobody sent here.
+
+            // The stored incidents yield the same outages, except that this test sends no
+            // notifications.
             for (sent, present) in report.sent.iter().zip(&report.present) {
                 assert_eq!(sent.first_failed_at, present.first_failed_at);
                 assert_eq!((sent.scope, &sent.regions), (present.scope, &present.regions));
@@ -136,9 +144,11 @@ async fn another_policy_is_answered_from_the_same_rows() {
             }
             fleet.slot += slots;
         }
+
         let mut question = question(&fleet, monitor).await;
         question.proposed.policy.fail_after = 4;
         let report = ask(&fleet, monitor, question).await;
+
         assert_eq!(report.read.results, 33);
         assert!(report.proposed.is_empty(), "{report:?}");
         assert_eq!(
@@ -150,7 +160,7 @@ async fn another_policy_is_answered_from_the_same_rows() {
     .await;
 }
 
-/// In the order they opened.
+/// Returns the monitor's incidents, oldest first.
 async fn incidents_of(fleet: &Fleet, monitor: MonitorId) -> Vec<Incident> {
     let mut incidents = fleet.incidents().await;
     incidents.retain(|incident| incident.subject_id == monitor.to_string());

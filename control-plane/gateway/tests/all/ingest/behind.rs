@@ -1,4 +1,4 @@
-//! While results are late, the control plane leaves out work that would delay them further.
+//! Tests that the control plane defers work that would further delay late results.
 
 use super::fleet::{Fleet, row};
 use hyperverge_control_base::clock;
@@ -22,6 +22,7 @@ async fn unknown_monitor_is_up_when_the_backlog_ends_or_stalls() {
             fleet.send(0, &fleet.seal(0, &batch)).await.unwrap();
             fleet.state(monitor).await.verdict
         };
+
         let old = fleet.slot;
         assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 1, ended, old).await, Verdict::Unknown);
         assert_eq!(verdict_after(&mut fleet, Lane::Live, 1, stalled, old).await, Verdict::Unknown);
@@ -40,9 +41,10 @@ async fn healthy_monitor_is_due_when_its_agent_is_two_intervals_late() {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
+
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
-        // The agent is 100 s late.
+        // The agent's results lag by 100 seconds.
         for (interval_ms, assigned_at, due) in
             [(120_000i64, 1, 0), (49_000, 1, 1), (120_000, now.as_millis(), 1)]
         {
@@ -72,6 +74,7 @@ async fn correlator_keeps_its_lease_during_a_pause() {
             let expired = expired.unwrap().unwrap();
             let pause = pause::reserve(&mut tx, &expired, Duration::from_secs(6)).await.unwrap();
             assert_eq!(pause, Duration::from_secs(seconds));
+
             let sql = "SELECT fence FROM leases WHERE holder = $1 AND held_until > $2";
             let held = tx
                 .fetch_all(sql, params![holder, now + TimeDelta::from_secs(seconds as i64)])
@@ -96,6 +99,7 @@ async fn record_task_skips_a_mark_that_is_being_renewed() {
             tx.commit().await.unwrap();
             found.unwrap().len()
         };
+
         assert_eq!(claimed().await, 1);
         let mut renewal = store.begin().await.unwrap();
         record::mark_all(&mut renewal, Timestamp::UNIX_EPOCH, clock::wall_ms()).await.unwrap();

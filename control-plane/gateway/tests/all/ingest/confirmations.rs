@@ -1,4 +1,5 @@
-//! Confirmation: what asks for a burst, who is asked, and which answers count.
+//! Tests for what triggers a confirmation round, which agents take part, and which results are
+//! accepted.
 
 use crate::ingest::fleet::{Fleet, row};
 use bytes::Bytes;
@@ -19,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 const CONFIRMATIONS: &str = "SELECT COUNT(*) AS n FROM bursts";
 const ROWS: &str = "SELECT COUNT(*) AS n FROM region_states";
 
-/// A fleet whose agents know bursts.
+/// Creates a fleet whose agents support confirmation checks.
 pub(crate) async fn fleet(store: hyperverge_control_store::Store, regions: usize) -> Fleet {
     let fleet = Fleet::new(store, regions).await;
     fleet.execute(r#"UPDATE agents SET capabilities = '["burst:1","probe:http"]'"#).await;
@@ -35,7 +36,8 @@ async fn asked(fleet: &Fleet, monitor: MonitorId) -> Vec<ConfirmationRound> {
         .rounds
 }
 
-/// The answer with this index, started so many milliseconds after the question.
+/// Builds the result of confirmation check `index`, started `delay_ms` after the round was
+/// requested.
 fn answer(
     confirmation: &ConfirmationRound,
     monitor: MonitorId,
@@ -54,7 +56,8 @@ fn answer(
     }
 }
 
-/// Everybody reports a success; then the first region fails once.
+/// Reports a success from every region and then one failure from the first region. Returns the
+/// resulting confirmation round.
 async fn first_failure(fleet: &mut Fleet, monitor: MonitorId) -> ConfirmationRound {
     for probe in 0..fleet.probes.len() {
         fleet.report(probe, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
@@ -94,10 +97,12 @@ async fn a_streak_that_was_refused_asks_with_its_next_failure() {
         let mut fleet = fleet(store, 3).await;
         let monitor = fleet.monitor("shop").await;
         first_failure(&mut fleet, monitor).await;
-        // It was a blip; the outage begins while its burst is still open.
+
+        // The first failure was transient, and a real outage starts while its round is still open.
         fleet.report(0, vec![row(monitor, fleet.slot + 2, Outcome::Ok)]).await;
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
         assert_eq!(fleet.count(CONFIRMATIONS).await, 1);
+
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 3600000, settled_at = 1").await;
         fleet.report(0, vec![row(monitor, fleet.slot + 4, Outcome::Fail)]).await;
         assert_eq!(fleet.count(CONFIRMATIONS).await, 2);
@@ -119,13 +124,15 @@ async fn answers_decide_before_the_next_slot_is_due() {
             (Scope::Local, false),
             "two in a row, in one region"
         );
+
         fleet.report(1, vec![fail(1, 6)]).await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Up);
         fleet.report(1, vec![fail(2, 1_007)]).await;
         let wide = fleet.incidents().await;
         assert_eq!((wide.len(), wide[0].id), (1, quiet.id));
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down, "two of three");
-        // Both at once, and the last that is waited for.
+
+        // The round completes when the last region reports, here with both results in one batch.
         fleet.report(0, vec![fail(2, 1_005)]).await;
         assert!(asked(&fleet, monitor).await[0].settled_at.is_none());
         fleet.report(2, vec![fail(1, 7), fail(2, 1_008)]).await;
@@ -152,6 +159,7 @@ async fn a_blip_of_one_region_stays_one_and_steady_regions_write_nothing() {
             fleet.report(probe, vec![answer(&confirmation, monitor, 1, 5, Outcome::Ok)]).await;
         }
         assert_eq!(fleet.count(ROWS).await, 1, "the first region's, which failed");
+
         fleet.report(0, vec![answer(&confirmation, monitor, 1, 5, Outcome::Ok)]).await;
         assert_eq!(fleet.count(ROWS).await, 1, "well again, and remembered for one more look");
         assert_eq!(fleet.state(monitor).await.generation, generation);
@@ -160,7 +168,8 @@ async fn a_blip_of_one_region_stays_one_and_steady_regions_write_nothing() {
         assert_eq!(over.outcome.as_deref(), Some("answered"));
         assert!(over.orders.iter().all(|order| (order.failures, order.successes) == (0, 1)));
 
-        // A slot that was checked before the burst is history, whenever it comes.
+        // A check that ran before the confirmation round only affects history, even if it arrives
+        // later.
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
         assert_eq!((fleet.count(ROWS).await, fleet.count(CONFIRMATIONS).await), (1, 1));
         fleet.report(0, vec![answer(&confirmation, monitor, 2, 1_009, Outcome::Ok)]).await;
@@ -187,7 +196,8 @@ async fn what_was_not_asked_of_this_agent_is_refused_and_copies_count_once() {
 
         assert_eq!(fleet.report(1, vec![answered.clone()]).await, (1, 0, 0));
         assert_eq!(fleet.report(1, vec![answered.clone()]).await, (0, 1, 0));
-        // An agent that was restarted and does it again, under another slot.
+
+        // Simulate a restarted agent repeating the check in a different slot.
         let again = answer(
             &ConfirmationRound { id: real, ..confirmation },
             monitor,
@@ -216,6 +226,7 @@ async fn a_broken_vantage_and_a_broken_host_ask_for_a_few() {
         for index in 0..20 {
             of_one_host.push(fleet.monitor(&format!("h{index}")).await);
         }
+
         let slot = fleet.slot;
         let all = |ids: &[MonitorId], slot, outcome| {
             ids.iter().map(|id| row(*id, slot, outcome)).collect()
@@ -224,9 +235,11 @@ async fn a_broken_vantage_and_a_broken_host_ask_for_a_few() {
             fleet.report(probe, all(&monitors, slot, Outcome::Ok)).await;
             fleet.report(probe, all(&of_one_host, slot, Outcome::Ok)).await;
         }
+
         fleet.report(1, all(&of_one_host, slot + 1, Outcome::Fail)).await;
         assert_eq!(fleet.count(CONFIRMATIONS).await, i64::from(PER_HOST));
-        // Another agent, over several batches.
+
+        // The per-agent cap applies across multiple batches.
         fleet.report(0, all(&monitors[..60], slot + 1, Outcome::Fail)).await;
         fleet.report(0, all(&monitors[60..], slot + 1, Outcome::Fail)).await;
         assert_eq!(fleet.count(CONFIRMATIONS).await, i64::from(PER_HOST + PER_ORIGIN));
@@ -255,6 +268,7 @@ async fn nobody_is_asked_who_could_not_or_may_not() {
         let second = fleet.monitor("second").await;
         fleet.report(0, vec![row(second, fleet.slot, Outcome::Fail)]).await;
         assert_eq!(asked(&fleet, second).await[0].orders.len(), 1, "one of them is lost");
+
         let third = fleet.monitor("third").await;
         fleet.report(0, vec![row(third, fleet.slot, Outcome::Policy)]).await;
         assert!(asked(&fleet, third).await.is_empty(), "what says nothing is not confirmed");
@@ -282,7 +296,9 @@ async fn confirmation_ends_with_its_time_or_its_monitor() {
         fleet.execute("UPDATE bursts SET expires_at = asked_at").await;
         tasks::confirmations::round(&fleet.shared).await.unwrap();
         assert_eq!(asked(&fleet, other).await[0].outcome.as_deref(), Some("expired"));
-        // It lies behind, and so does the streak: the next one may ask again.
+
+        // Once the round is old and the failure streak has ended, a new failure starts another
+        // round.
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 3600000").await;
         let slot = fleet.slot;
         fleet.report(0, vec![row(other, slot + 2, Outcome::Ok)]).await;
@@ -301,6 +317,7 @@ async fn regions_that_answer_at_once_settle_it() {
             let target = format!("https://host-{round}.example.com/");
             let monitor = fleet.monitor_of(&format!("m{round}"), &target).await;
             let confirmation = first_failure(&mut fleet, monitor).await;
+
             let mut sending = tokio::task::JoinSet::new();
             for probe in 0..3 {
                 let (replica, running) = ingest(fleet.shared.clone(), stop.clone());
@@ -314,11 +331,13 @@ async fn regions_that_answer_at_once_settle_it() {
                     (fleet.seal(probe, &batch), fleet.probes[probe].source.clone());
                 sending.spawn(async move { replica.submit(&source, &envelope).await.unwrap() });
             }
+
             sending.join_all().await;
             let over = asked(&fleet, monitor).await.remove(0);
             assert_eq!(over.outcome.as_deref(), Some("answered"), "round {round}");
         }
         stop.cancel();
+
         let incidents = fleet.incidents().await;
         assert_eq!(incidents.len(), 6);
         assert!(incidents.iter().all(|incident| incident.state == IncidentState::Open));
@@ -337,11 +356,12 @@ async fn replicas_that_ask_at_once_keep_within_the_caps_together() {
             for index in 0..8 {
                 monitors.push(fleet.monitor_of(&format!("m{round}-{index}"), &target).await);
             }
+
             let mut sending = tokio::task::JoinSet::new();
             for probe in 0..4 {
                 let (replica, running) = ingest(fleet.shared.clone(), stop.clone());
                 tokio::spawn(running);
-                // Of monitors of its own: nothing but the caps is shared.
+                // Each replica ingests different monitors, so that only the caps are shared.
                 let own = &monitors[2 * probe..2 * probe + 2];
                 let slot = fleet.slot + round;
                 let rows = own.iter().map(|id| row(*id, slot, Outcome::Fail)).collect();
@@ -350,6 +370,7 @@ async fn replicas_that_ask_at_once_keep_within_the_caps_together() {
                     (fleet.seal(probe, &batch), fleet.probes[probe].source.clone());
                 sending.spawn(async move { replica.submit(&source, &envelope).await.unwrap() });
             }
+
             sending.join_all().await;
             let all = (round + 1) * i64::from(PER_HOST);
             assert_eq!(fleet.count(CONFIRMATIONS).await, all, "round {round}");

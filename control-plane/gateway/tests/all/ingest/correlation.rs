@@ -1,4 +1,4 @@
-//! From rows to verdicts and incidents, in the transaction that stores them.
+//! Tests that verdicts and incidents are updated in the transaction that stores the results.
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_core::correlation::{Scope, Verdict};
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 const ROWS: &str = "SELECT COUNT(*) AS n FROM region_states";
 
-/// Every probe reports `outcomes` for the next slots.
+/// Reports `outcomes` for the next slots from every agent.
 async fn all_see(fleet: &mut Fleet, monitor: MonitorId, outcomes: &[Outcome]) {
     let slot = fleet.slot;
     for probe in 0..fleet.probes.len() {
@@ -72,6 +72,7 @@ async fn one_region_is_quiet_all_regions_page_once_and_recovery_resolves() {
         assert_eq!((wide[0].id, wide[0].scope), (quiet.id, Scope::Global));
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
         assert_eq!(wide[0].summary, "shop is down in 3 of 3 regions: connection refused");
+
         let mut tx = fleet.shared.store.read().await.unwrap();
         let waiting = intents::waiting(&mut tx, fleet.organisation, 10).await.unwrap();
         drop(tx);
@@ -109,10 +110,12 @@ async fn an_incident_counts_once_for_each_scope_that_it_grows_to() {
             let counter = &fleet.shared.metrics.incidents_reached_total;
             ["local", "regional", "global"].map(|scope| counter.with_label_values(&[scope]).get())
         };
+
         for (probe, now) in [(0, [1, 0, 0]), (1, [1, 1, 0]), (2, [1, 1, 1])] {
             fleet.report(probe, two(0, Outcome::Fail)).await;
             assert_eq!(reached(&fleet), now, "after {probe}");
         }
+
         fleet.report(2, two(2, Outcome::Ok)).await;
         assert_eq!(fleet.incidents().await[0].scope, Scope::Regional);
         fleet.report(2, two(4, Outcome::Fail)).await;
@@ -153,6 +156,7 @@ async fn policy_and_missed_slots_are_about_us() {
         assert!(fleet.incidents().await.is_empty());
         all_see(&mut fleet, monitor, &[Outcome::Ok, Outcome::Ok]).await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Up);
+
         let missed = MissedSlots {
             monitor_id: row(monitor, 0, Outcome::Ok).monitor_id,
             revision: 1,
@@ -165,6 +169,7 @@ async fn policy_and_missed_slots_are_about_us() {
         fleet.send(0, &fleet.seal(0, &batch)).await.unwrap();
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM missed_slots").await, 1);
         assert_eq!(fleet.count(ROWS).await, 1, "watched for when the last look goes stale");
+
         fleet.slot += 4;
         all_see(&mut fleet, monitor, &[Outcome::Ok]).await;
         assert_eq!(fleet.count(ROWS).await, 0);
@@ -180,6 +185,7 @@ async fn replicas_that_ingest_at_once_open_one_incident() {
         for name in ["a", "b", "c", "d"] {
             monitors.push(fleet.monitor(name).await);
         }
+
         let slot = fleet.slot;
         let stop = CancellationToken::new();
         let mut sending = tokio::task::JoinSet::new();
@@ -203,6 +209,7 @@ async fn replicas_that_ingest_at_once_open_one_incident() {
             sent.unwrap();
         }
         stop.cancel();
+
         let open = fleet.incidents().await;
         assert_eq!(open.len(), 4);
         assert!(open.iter().all(|i| (i.verdict, i.scope) == (Verdict::Down, Scope::Global)));
@@ -230,12 +237,14 @@ async fn completeness_under_an_older_set_is_no_success_of_what_is_asked_now() {
         assignments::put_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &set)
             .await
             .unwrap();
-        // Signed anew with the same content: that asks nothing new.
+
+        // Re-signing the set with identical content doesn't change the agent's assignments.
         let renewed = StoredSet { version: 9_000, ..set };
         assignments::put_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &renewed)
             .await
             .unwrap();
         tx.commit().await.unwrap();
+
         for (set_version, verdict) in [(1_999, Verdict::Unknown), (2_000, Verdict::Up)] {
             let mut batch = fleet.batch(0, Vec::new());
             batch.set_version = set_version;

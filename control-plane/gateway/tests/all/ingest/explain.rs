@@ -1,4 +1,4 @@
-//! Why it was decided so, asked through the API about what was ingested.
+//! Tests for the explain endpoints, using results that went through ingest.
 
 use crate::ingest::backtest::{story, tick};
 use crate::ingest::confirmations;
@@ -16,7 +16,7 @@ use hyperverge_test_fixtures::app::App;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::Value;
 
-/// The API over what the fleet fills, and somebody who may read.
+/// Returns an API backed by the fleet's database, and a viewer's token.
 async fn reader(fleet: &Fleet) -> (App, String) {
     let app = App::over(fleet.shared.store.clone());
     let token = app.member(fleet.organisation, Role::Viewer).await;
@@ -27,7 +27,7 @@ async fn get(app: &App, token: &str, path: &str) -> Value {
     app.get(&format!("/api/v1/{path}"), token).await.expect(200).json()
 }
 
-/// Each probe in turn sees `outcome` for the next `slots`.
+/// Reports `outcome` for the next `slots` slots from each agent in turn.
 async fn all_see(fleet: &mut Fleet, monitor: MonitorId, slots: i64, outcome: Outcome) {
     let from = fleet.slot;
     for probe in 0..fleet.probes.len() {
@@ -114,7 +114,8 @@ async fn any_time_is_explained_from_the_decision_or_rebuilt() {
         let down = get(&app, &token, &path).await;
         let said = down["summary"].as_str().unwrap();
         assert!(said.starts_with("No notification yet: shop was down"), "{said}");
-        // Before all of that nobody knew of any of it.
+
+        // Later results don't affect the explanation for an earlier time.
         let at = well["at"].as_str().unwrap();
         let before = get(&app, &token, &format!("{path}?at={at}")).await;
         assert_eq!(before["summary"], well["summary"]);
@@ -127,7 +128,7 @@ async fn any_time_is_explained_from_the_decision_or_rebuilt() {
     .await;
 }
 
-/// Wherever a decision is stored, rebuilding that moment finds the same vote.
+/// Rebuilding the state at the time of any stored decision must produce the same vote.
 #[tokio::test]
 async fn what_is_rebuilt_is_what_was_decided() {
     on_both(async |store| {
@@ -171,9 +172,12 @@ async fn confirmation_is_explained_for_an_incident_and_for_any_time() {
         let slot = fleet.slot;
         fleet.report(0, vec![row(monitor, slot, Outcome::Fail)]).await;
         tick(&fleet).await;
-        // Asked before the other region began to fail: it confirms nothing of that.
+
+        // Backdate the round to before the second region's failure, so that it can't confirm that
+        // failure.
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 50000").await;
         fleet.report(1, vec![row(monitor, slot + 60, Outcome::Fail)]).await;
+
         let (app, token) = reader(&fleet).await;
         let tells = |explained: &Value| {
             let confirmation = &explained["bursts"][0];
@@ -190,10 +194,12 @@ async fn confirmation_is_explained_for_an_incident_and_for_any_time() {
             );
             assert_eq!(kept[0]["why"], "the last confirmation checks were still running");
         };
+
         tells(&get(&app, &token, &format!("monitors/{monitor}/explain")).await);
         fleet.report(0, vec![row(monitor, slot + 1, Outcome::Fail)]).await;
         let id = fleet.incidents().await[0].id;
         tells(&get(&app, &token, &format!("incidents/{id}/explain")).await);
+
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 700000").await;
         fleet.execute("UPDATE bursts_kept_back SET kept_at = kept_at - 700000").await;
         let later = get(&app, &token, &format!("monitors/{monitor}/explain")).await;
@@ -216,6 +222,7 @@ async fn a_time_whose_results_are_gone_is_not_made_up() {
         let ago = serde_json::to_value(ApiTimestamp::from(now - TimeDelta::from_days(91))).unwrap();
         let path = format!("monitors/{monitor}/explain?at={}", ago.as_str().unwrap());
         let explained = get(&app, &token, &path).await;
+
         let said = "No notification: no incident of shop was open. The results of that time are \
             deleted.";
         assert_eq!(explained["summary"], said);
@@ -234,6 +241,7 @@ async fn a_long_timeline_shows_its_beginning_and_its_end() {
         all_see(&mut fleet, monitor, 2, Outcome::Ok).await;
         all_see(&mut fleet, monitor, 2, Outcome::Fail).await;
         let id = fleet.incidents().await[0].id;
+
         let mut tx = fleet.shared.store.begin().await.unwrap();
         const LINE: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
                 kind, verdict, scope, summary, evidence)
@@ -244,6 +252,7 @@ async fn a_long_timeline_shows_its_beginning_and_its_end() {
         }
         tx.commit().await.unwrap();
         all_see(&mut fleet, monitor, 1, Outcome::Ok).await;
+
         let (app, token) = reader(&fleet).await;
         let explained = get(&app, &token, &format!("incidents/{id}/explain")).await;
         let decisions = explained["decisions"].as_array().unwrap();

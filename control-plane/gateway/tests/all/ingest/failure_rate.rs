@@ -1,4 +1,4 @@
-//! A share of failed checks gives one incident, and the record follows the same rule.
+//! Tests that intermittent failures open a single incident, and that the verdict history agrees.
 
 use crate::ingest::fleet::{Fleet, row};
 use crate::ingest::record::{compute, spent};
@@ -10,7 +10,7 @@ use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 use std::ops::Range;
 
-/// Every region reports each of these seconds.
+/// Reports one check per region for each second in the range.
 async fn report(
     fleet: &mut Fleet,
     monitor: MonitorId,

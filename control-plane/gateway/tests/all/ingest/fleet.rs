@@ -1,4 +1,5 @@
-//! An organisation with agents that can sign, a monitor each second, and ingest running.
+//! A test fixture with an organisation, agents that sign batches, one-second monitors and a running
+//! ingest task.
 
 use ed25519_dalek::SigningKey;
 use hyperverge_control_base::clock;
@@ -34,7 +35,8 @@ pub(crate) struct Fleet {
     pub(crate) organisation: OrganisationId,
     pub(crate) probes: Vec<Probe>,
     pub(crate) ingest: IngestHandle,
-    /// The second that is over: its slot of every monitor is due and done.
+    /// The slot that tests report from, in seconds since the Unix epoch. It is in the past, so it
+    /// is already due for every monitor.
     pub(crate) slot: i64,
     stop: CancellationToken,
 }
@@ -54,6 +56,7 @@ impl Fleet {
         let now = tx.now().await.unwrap();
         organisations::insert(&mut tx, organisation, "acme", now).await.unwrap();
         tx.commit().await.unwrap();
+
         let stop = CancellationToken::new();
         let (ingest, running) = ingest(shared.clone(), stop.clone());
         tokio::spawn(running);
@@ -76,7 +79,7 @@ impl Fleet {
         self.enrol_in(region, index).await;
     }
 
-    /// One more agent in the region of `probe`.
+    /// Enrols another agent in the same region as `agent`.
     pub(crate) async fn enrol_beside(&mut self, probe: usize, index: u8) {
         self.enrol_in(self.probes[probe].source.region_id, index).await;
     }
@@ -85,6 +88,7 @@ impl Fleet {
         let key = SigningKey::from_bytes(&[index + 1; 32]);
         let public_key = key.verifying_key();
         let agent_id = Fingerprint::of(&public_key).to_string();
+
         let mut tx = self.shared.store.begin().await.unwrap();
         let new = NewAgent {
             organisation_id: self.organisation,
@@ -96,6 +100,7 @@ impl Fleet {
         };
         agents::enroll(&mut tx, &new, Timestamp::from_millis(1)).await.unwrap();
         tx.commit().await.unwrap();
+
         let source = Source {
             organisation_id: self.organisation,
             agent_id,
@@ -107,12 +112,13 @@ impl Fleet {
         self.probes.push(Probe { key, source, number: 0 });
     }
 
-    /// A monitor of every region, each second, from the fleet's slot on.
+    /// Creates a monitor that runs every second in all regions, starting at the fleet's current
+    /// slot.
     pub(crate) async fn monitor(&self, name: &str) -> MonitorId {
         self.monitor_of(name, "https://example.com/").await
     }
 
-    /// The same, of this target.
+    /// Like `add_monitor`, but with a custom target.
     pub(crate) async fn monitor_of(&self, name: &str, target: &str) -> MonitorId {
         let json = format!(
             r#"{{"name": "{name}", "target": "{target}", "interval": "1s",
@@ -131,6 +137,7 @@ impl Fleet {
         )
         .await
         .unwrap();
+
         for probe in &self.probes {
             let assignment = Assignment {
                 monitor_id: id,
@@ -154,7 +161,7 @@ impl Fleet {
         id
     }
 
-    /// The next batch of the probe's live lane, not sent yet.
+    /// Builds the next batch for the agent's live lane, without sending it.
     pub(crate) fn batch(&mut self, probe: usize, rows: Vec<ResultRow>) -> ResultBatch {
         let through = rows.iter().map(|row| row.slot).max().map(|slot| slot * 1_000);
         let probe = &mut self.probes[probe];
@@ -182,7 +189,7 @@ impl Fleet {
         self.ingest.submit(&self.probes[probe].source, envelope).await
     }
 
-    /// Seals and sends rows; how many were stored, known and refused.
+    /// Signs and submits `rows`. Returns the numbers of stored, duplicate and rejected rows.
     pub(crate) async fn report(&mut self, probe: usize, rows: Vec<ResultRow>) -> (u32, u32, u32) {
         let batch = self.batch(probe, rows);
         let outcome = self.send(probe, &self.seal(probe, &batch)).await.unwrap();
@@ -194,7 +201,7 @@ impl Fleet {
         tx.fetch_optional(sql, params![]).await.unwrap().unwrap().get("n").unwrap()
     }
 
-    /// Runs a statement.
+    /// Executes an SQL statement in its own transaction.
     pub(crate) async fn execute(&self, sql: &'static str) {
         let mut tx = self.shared.store.begin().await.unwrap();
         tx.execute(sql, params![]).await.unwrap();

@@ -1,4 +1,5 @@
-//! A large outage that only goes on is not evaluated each second, and no change is missed for that.
+//! Tests that a large ongoing outage isn't re-evaluated every second, and that no changes are
+//! missed as a result.
 
 use super::fleet::{Fleet, row};
 use hyperverge_control_core::correlation::Verdict;
@@ -18,7 +19,7 @@ async fn see(fleet: &mut Fleet, monitors: &[MonitorId], outcome: Outcome) {
     fleet.slot += 1;
 }
 
-/// Evaluates the monitors that are due if an agent may be `lag_ms` behind, and returns them.
+/// Evaluates and returns the monitors that are due, allowing agents to lag by up to `lag_ms`.
 async fn sweep(fleet: &Fleet, lag_ms: TimeDelta) -> Vec<MonitorId> {
     let mut tx = fleet.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
@@ -46,6 +47,7 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
             all.push(fleet.monitor(&format!("shop-{number}")).await);
         }
         all.sort();
+
         for _ in 0..2 {
             see(&mut fleet, &all, Outcome::Fail).await;
         }
@@ -65,7 +67,7 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
         tx.commit().await.unwrap();
         assert_eq!(sweep(&fleet, HOUR_MS).await, all[..2], "one recovers, and one was edited");
 
-        // Their results are valid for an hour, of which less than a minute is left.
+        // Age the results so that less than a minute of their one-hour validity remains.
         fleet.execute("UPDATE region_states SET observed_at = observed_at - 3450000").await;
         sweep(&fleet, TimeDelta::ZERO).await;
         let until_stale = "SELECT COUNT(*) AS n FROM monitor_states m JOIN region_states r
@@ -88,13 +90,15 @@ async fn warning_and_record_wait_only_for_regions_that_have_begun_to_fail() {
             all.push(fleet.monitor(&format!("shop-{number}")).await);
         }
         fleet.execute(r#"UPDATE monitors SET open_spec = replace(open_spec, '"interval":"1s"', '"interval":"2m"')"#).await;
-        // The second region fails only 55 of them.
+
+        // Only 55 of the 60 monitors fail in the second region.
         let mut report = async |region, failing, slot| {
             let outcome = |place| if place < failing { Outcome::Fail } else { Outcome::Ok };
             let rows = all.iter().enumerate().map(|(place, id)| row(*id, fleet.slot + slot, outcome(place)));
             fleet.report(region, rows.collect()).await;
             (fleet.count(WAITING).await, fleet.count(MARKS).await)
         };
+
         for (region, failing) in [(0, 0), (1, 0), (2, 0)] {
             report(region, failing, 0).await;
         }
@@ -108,7 +112,7 @@ async fn warning_and_record_wait_only_for_regions_that_have_begun_to_fail() {
     .await;
 }
 
-/// Two monitors get the same results, but only the first may skip their evaluation.
+/// Two monitors get identical results, but only the first is allowed to skip full evaluation.
 #[tokio::test]
 async fn repeated_failures_count_as_in_an_evaluation() {
     use Outcome::{Degraded, Fail, Ok, Policy};
@@ -124,6 +128,7 @@ async fn repeated_failures_count_as_in_an_evaluation() {
             ([Policy, Fail, Fail], 3),
             ([Degraded, Ok, Ok], 3),
         ];
+
         for (outcomes, times) in rounds {
             for time in 0..times {
                 let mut tx = fleet.shared.store.begin().await.unwrap();
@@ -138,11 +143,13 @@ async fn repeated_failures_count_as_in_an_evaluation() {
                     .unwrap();
                 }
                 tx.commit().await.unwrap();
+
                 for (region, outcome) in outcomes.into_iter().enumerate() {
                     let rows = pair.iter().map(|id| row(*id, fleet.slot, outcome)).collect();
                     fleet.report(region, rows).await;
                 }
                 fleet.slot += 1;
+
                 let mut tx = fleet.shared.store.read().await.unwrap();
                 let both = states::watched(&mut tx, fleet.organisation, &pair).await.unwrap();
                 assert_eq!((&both[0].seats, &both[0].recent), (&both[1].seats, &both[1].recent));
@@ -162,6 +169,7 @@ async fn repeated_failure_does_not_read_its_monitor() {
         for _ in 0..5 {
             see(&mut fleet, &shop, Outcome::Fail).await;
         }
+
         fleet.execute("UPDATE monitors SET open_spec = '{}'").await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let until = tx.now().await.unwrap() + TimeDelta::from_secs(50);
@@ -169,6 +177,7 @@ async fn repeated_failure_does_not_read_its_monitor() {
             .await
             .unwrap();
         tx.commit().await.unwrap();
+
         see(&mut fleet, &shop, Outcome::Fail).await;
         assert_eq!(fleet.count("SELECT failures AS n FROM region_states").await, 6);
     })
@@ -183,8 +192,9 @@ async fn sweep_leaves_out_a_monitor_that_results_have_locked() {
         let store = &fleet.shared.store;
         let mut ingest = store.begin().await.unwrap();
         states::lock(&mut ingest, fleet.organisation, both[..1].to_vec()).await.unwrap();
-        // SQLite has only one writer.
+        // Keep the transaction open only on PostgreSQL, because SQLite allows a single writer.
         let held = (store.dialect() == Dialect::Postgres).then_some(ingest);
+
         let mut tx = store.begin().await.unwrap();
         let locked =
             states::lock_available(&mut tx, fleet.organisation, both.clone()).await.unwrap();

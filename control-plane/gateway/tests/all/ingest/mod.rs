@@ -1,5 +1,6 @@
-//! Ingest on real databases: signed batches in, rows, states and incidents out.
-//! Every story runs on both back ends.
+//! Tests that ingesting signed batches produces the expected rows, states and incidents.
+//!
+//! Every test runs against real SQLite and PostgreSQL databases.
 
 mod backtest;
 mod behind;

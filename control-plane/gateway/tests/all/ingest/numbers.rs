@@ -1,4 +1,4 @@
-//! A batch is stored once, under its number, and only as its agent signed it.
+//! Tests that each batch is stored exactly once, in sequence, and only with a valid signature.
 
 use crate::ingest::fleet::{Fleet, agent_bytes, code, row};
 use hyperverge_control_core::ids::{AgentSessionId, MonitorId};
@@ -24,7 +24,9 @@ async fn a_batch_sent_again_is_acknowledged_again_and_not_stored() {
         let (left, right) = tokio::join!(fleet.send(0, &envelope), fleet.send(0, &envelope));
         assert_eq!((left.unwrap(), right.unwrap()), (first, first));
         assert_eq!(fleet.count(RESULTS).await, 3);
-        // The same slots in another batch are duplicates, and slots nobody owned are refused.
+
+        // In a new batch, slots that were already reported are duplicates, and unassigned slots are
+        // rejected.
         let rows = (-1..4).map(|n| row(monitor, slot + n, Outcome::Ok)).collect();
         assert_eq!(fleet.report(0, rows).await, (1, 3, 1));
         assert_eq!(fleet.count(RESULTS).await, 4);
@@ -41,14 +43,17 @@ async fn a_known_number_with_other_bytes_quarantines_the_agent() {
         let slot = fleet.slot;
         let first = fleet.batch(0, vec![row(monitor, slot, Outcome::Ok)]);
         fleet.send(0, &fleet.seal(0, &first)).await.unwrap();
+
         let other = ResultBatch { rows: vec![row(monitor, slot, Outcome::Fail)], ..first };
         let refused = fleet.send(0, &fleet.seal(0, &other)).await;
         assert_eq!(code(&refused), RefusalCode::Quarantined);
         assert!(refused.unwrap_err().0.fatal);
+
         let next = fleet.batch(0, vec![row(monitor, slot + 1, Outcome::Ok)]);
         let refused = fleet.send(0, &fleet.seal(0, &next)).await;
         assert_eq!(code(&refused), RefusalCode::Quarantined);
         assert_eq!(fleet.count(RESULTS).await, 1, "what was stored stays, nothing is added");
+
         let mut tx = fleet.shared.store.read().await.unwrap();
         let agent = agents::find(&mut tx, &fleet.probes[0].source.agent_id).await.unwrap().unwrap();
         assert_eq!(agent.state, AgentState::Quarantined);
@@ -70,6 +75,7 @@ async fn a_skipped_number_is_answered_with_the_one_expected() {
         let refusal = refused.unwrap_err().0;
         assert_eq!((refusal.expected_number, refusal.number, refusal.fatal), (1, 5, false));
         assert_eq!(fleet.count(RESULTS).await, 0);
+
         let backlog = ResultBatch { lane: Lane::Backlog.into(), ..batch.clone() };
         assert_eq!(fleet.send(0, &fleet.seal(0, &backlog)).await.unwrap().stored, 1);
         let live = fleet.send(0, &fleet.seal(0, &batch)).await.unwrap();
@@ -86,21 +92,25 @@ async fn what_is_not_signed_by_the_enrolled_key_touches_nothing() {
         let slot = fleet.slot;
         let batch = fleet.batch(0, vec![row(monitor, slot, Outcome::Ok)]);
         let good = fleet.seal(0, &batch);
+
         let mut tampered = good.clone();
         let mut payload = tampered.payload.to_vec();
         *payload.last_mut().unwrap() ^= 1;
         tampered.payload = payload.into();
         assert_eq!(code(&fleet.send(0, &tampered).await), RefusalCode::BadSignature);
         assert_eq!(code(&fleet.send(1, &good).await), RefusalCode::BadSignature);
+
         let posing = ResultBatch { agent_id: agent_bytes(&fleet.probes[1].key), ..batch.clone() };
         assert_eq!(code(&fleet.send(0, &fleet.seal(0, &posing)).await), RefusalCode::Malformed);
         let laneless = ResultBatch { lane: 0, ..batch.clone() };
         assert_eq!(code(&fleet.send(0, &fleet.seal(0, &laneless)).await), RefusalCode::Malformed);
         let zeroth = ResultBatch { number: 0, ..batch.clone() };
         assert_eq!(code(&fleet.send(0, &fleet.seal(0, &zeroth)).await), RefusalCode::Malformed);
+
         let many = vec![row(monitor, slot, Outcome::Ok); BATCH_ROWS + 1];
         let large = ResultBatch { rows: many, ..batch.clone() };
         assert_eq!(code(&fleet.send(0, &fleet.seal(0, &large)).await), RefusalCode::TooLarge);
+
         assert_eq!(fleet.count(RESULTS).await, 0);
         assert_eq!(fleet.send(0, &good).await.unwrap().stored, 1, "the number is still free");
     })

@@ -1,4 +1,4 @@
-//! Late results correct history and incidents.
+//! Tests that late results correct the verdict history and incidents.
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_base::clock;
@@ -21,7 +21,8 @@ use rand::{RngExt, SeedableRng};
 use std::ops::Range;
 use uuid::Uuid;
 
-/// A region reports these seconds after the fleet's slot, and fails within `outage`.
+/// Reports one agent's checks for `seconds`, relative to the fleet's slot. Checks within `outage`
+/// fail.
 pub(super) async fn report(
     fleet: &mut Fleet,
     (probe, monitor): (usize, MonitorId),
@@ -44,13 +45,13 @@ async fn all_report(
     }
 }
 
-/// Computes what is marked, as if its wait were over.
+/// Recalculates all invalidated history without the usual delay.
 pub(super) async fn compute(fleet: &Fleet) {
     fleet.execute("UPDATE outdated_records SET due_at = 0, marked_at = marked_at - 20000").await;
     assert!(tasks::record::round(&fleet.shared, ProcessId::max()).await.unwrap());
 }
 
-/// The time of the first 90 seconds.
+/// Returns how long the monitor spent in each verdict during the first 90 seconds.
 pub(super) async fn spent(fleet: &Fleet, monitor: MonitorId) -> TimeSpent {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let start = Timestamp::from_secs(fleet.slot) + TimeDelta::MILLISECOND;
@@ -95,6 +96,7 @@ async fn outage_in_a_backlog_gets_its_time_and_one_incident() {
                 .execute("UPDATE outdated_records SET from_at = from_at - 120000, cause = 'late'")
                 .await;
         }
+
         let mut tx = fleet.shared.store.read().await.unwrap();
         let at = Timestamp::from_secs(fleet.slot + 30);
         let found = record::correction_at(&mut tx, fleet.organisation, monitor, at).await.unwrap();
@@ -156,6 +158,7 @@ async fn end_of_a_paused_outage_waits_for_late_results() {
         all_report(&mut fleet, monitor, 0..10, &(5..40)).await;
         fleet.execute("UPDATE page_intents SET settled_at = 1").await;
         fleet.execute("UPDATE incidents SET paged = TRUE").await;
+
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://example.com/"}"#);
@@ -247,6 +250,7 @@ async fn regions_that_catch_up_in_turn_do_not_flap() {
             report(&mut fleet, (probe, monitor), 10..30, &outage).await;
             report(&mut fleet, (probe, monitor), 30..99, &outage).await;
         }
+
         compute(&fleet).await;
         let incidents = fleet.incidents().await;
         for incident in &incidents {
@@ -272,7 +276,9 @@ async fn backlog_corrects_the_end_of_a_failure_in_one_region() {
         for seconds in [0..30, 90..99, 30..90] {
             report(&mut fleet, (0, monitor), seconds, &failure).await;
         }
-        // The fleet's checks end before the present, at which the live verdict resolves.
+
+        // Backdate the recovery, because the live verdict resolves at the current time, which is
+        // after the fleet's last check.
         fleet.execute("UPDATE incidents SET recovered_at = started_at + 75000").await;
         compute(&fleet).await;
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
@@ -302,6 +308,7 @@ async fn counted_successes_are_up_time() {
         let monitor = fleet.monitor("shop").await;
         all_report(&mut fleet, monitor, 0..20, &(10..20)).await;
         all_report(&mut fleet, monitor, 90..99, &(0..0)).await;
+
         let mut batch = fleet.batch(0, Vec::new());
         batch.missed.push(MissedSlots {
             monitor_id: monitor.as_bytes().to_vec().into(),
@@ -311,6 +318,7 @@ async fn counted_successes_are_up_time() {
             reason: MissedReason::SpoolFull.into(),
         });
         fleet.send(0, &fleet.seal(0, &batch)).await.unwrap();
+
         compute(&fleet).await;
         assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_millis(9_999));
     })
@@ -326,12 +334,14 @@ async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
             all_report(&mut fleet, monitor, seconds, &outage).await;
         }
         assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::ZERO);
+
         const MIGRATED: &str =
             "UPDATE outdated_records SET is_upgrade = TRUE, cause = 'upgrade', from_at = 0";
         fleet.execute(MIGRATED).await;
         const CREATED: &str = "UPDATE monitor_revisions
             SET created_at = (SELECT MIN(first_slot) * 1000 FROM assignments)";
         fleet.execute(CREATED).await;
+
         compute(&fleet).await;
         while tasks::record::round(&fleet.shared, ProcessId::max()).await.unwrap() {}
         assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(30));
@@ -340,7 +350,7 @@ async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
     .await;
 }
 
-/// Packs every check that may be packed.
+/// Compacts all eligible checks into segments.
 async fn pack(fleet: &Fleet) {
     let mut tx = fleet.shared.store.begin().await.unwrap();
     for series in compaction::due(&mut tx, Timestamp::MAX, 100).await.unwrap() {
@@ -355,7 +365,8 @@ async fn history_is_the_same_in_any_order_and_after_packing() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         for seed in 0..4 {
-            // A round has a time limit, so it may not reach a second monitor.
+            // Clear earlier invalidations, because a recalculation round is time-limited and may
+            // not reach a second monitor.
             fleet.execute("DELETE FROM outdated_records").await;
             let mut rng = StdRng::seed_from_u64(seed);
             let monitor = fleet.monitor(&format!("shop-{seed}")).await;
@@ -366,6 +377,7 @@ async fn history_is_the_same_in_any_order_and_after_packing() {
                 all[1]
             };
             let down = (middle(|it| it.end) - middle(|it| it.start)) * 1_000;
+
             let mut batches: Vec<(usize, i64)> =
                 (0..15).map(|n| (n % 3, n as i64 / 3 * 19)).collect();
             batches.shuffle(&mut rng);
@@ -375,6 +387,7 @@ async fn history_is_the_same_in_any_order_and_after_packing() {
                     pack(&fleet).await;
                 }
             }
+
             compute(&fleet).await;
             let before = spent(&fleet, monitor).await;
             assert_eq!(
@@ -399,6 +412,7 @@ async fn outage_after_a_reboot_is_dated_by_the_next_session() {
         let mut fleet = Fleet::new(store, 1).await;
         let (monitor, outage) = (fleet.monitor("shop").await, 20..50);
         all_report(&mut fleet, monitor, 0..10, &outage).await;
+
         let boot = Boot {
             id: BootId::from_uuid(Uuid::from_bytes([1; 16])),
             at: Timestamp::from_millis(fleet.slot * 1_000 + 300),
@@ -409,6 +423,7 @@ async fn outage_after_a_reboot_is_dated_by_the_next_session() {
         (batch.undated, batch.complete_through_ms) = (true, None);
         assert_eq!(fleet.send(0, &fleet.seal(0, &batch)).await.unwrap().stored, 80);
         all_report(&mut fleet, monitor, 90..99, &outage).await;
+
         compute(&fleet).await;
         assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(30));
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };

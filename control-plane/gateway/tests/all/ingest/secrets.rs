@@ -1,4 +1,4 @@
-//! Older agents leave the secrets of a target in a result, or the beginning of a long secret.
+//! Tests for redacting the complete or truncated secrets that older agents leave in results.
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_protocol::wire::{Outcome, ResultRow};
@@ -16,6 +16,7 @@ async fn cut_value_is_stored_only_from_an_agent_that_redacts_it() {
             |slot| ResultRow { message: message.into(), ..row(monitor, slot, Outcome::Fail) };
         assert_eq!(fleet.report(0, vec![failed(slot)]).await, (1, 0, 0));
         assert_eq!((fleet.count(CHECKS).await, fleet.count(STATES).await), (0, 0));
+
         fleet.execute("UPDATE agents SET capabilities = '[\"redaction:1\"]'").await;
         fleet.report(0, vec![failed(slot + 1)]).await;
         assert_eq!((fleet.count(CHECKS).await, fleet.count(STATES).await), (1, 1));
@@ -33,6 +34,7 @@ async fn cookie_and_token_of_a_target_are_not_stored() {
         fleet
             .report(0, vec![ResultRow { message, sample, ..row(monitor, slot, Outcome::Fail) }])
             .await;
+
         let mut tx = fleet.shared.store.read().await.unwrap();
         let stored = tx.fetch_all("SELECT message, sample FROM checks", Vec::new()).await.unwrap();
         assert!(stored[0].get::<String>("message").unwrap().ends_with(r#""sid=***; Path=/""#));

@@ -1,4 +1,4 @@
-//! Which traces an incident gets, and who may answer them.
+//! Tests for which traceroutes an incident triggers, and which agents may submit their results.
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_core::ids::TraceId;
@@ -20,6 +20,7 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
         let upgrade = r#"UPDATE agents SET capabilities = '["trace:1"]'
             WHERE region_id IN (SELECT id FROM regions WHERE name <> 'region-2')"#;
         fleet.execute(upgrade).await;
+
         let (monitors, slot) = ([fleet.monitor("a").await, fleet.monitor("b").await], fleet.slot);
         for (probe, outcome) in [(2, Outcome::Ok), (1, Outcome::Ok), (0, Outcome::Fail)] {
             let rows =
@@ -27,7 +28,8 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
             let rows = rows.map(|row| ResultRow { address: "192.0.2.7:443".into(), ..row });
             fleet.report(probe, rows.collect()).await;
         }
-        // As two schedulers.
+
+        // Run twice with fresh state, as two schedulers would.
         for _ in 0..2 {
             round(&fleet.shared, &mut Examined::new()).await.unwrap();
         }
@@ -39,8 +41,9 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
         let orders = traces::open_orders(&mut tx, agents.clone(), now).await.unwrap();
         assert_eq!(orders.len(), 2);
         assert!(orders.iter().all(|order| order.agent_id != agents[2]));
+
         let path = Path::not_traced("no");
-        // Only the first order is this agent's.
+        // One agent responds to both orders, but only the first order belongs to it.
         for order in &orders {
             let agent = &orders[0].agent_id;
             traces::answer(&mut tx, fleet.organisation, agent, TraceId::from_uuid(order.id), &path)

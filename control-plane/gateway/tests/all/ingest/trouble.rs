@@ -1,4 +1,4 @@
-//! When the database does not take it, the agent keeps it.
+//! Tests that database failures make the agent keep its batch and retry.
 
 use crate::ingest::fleet::{Fleet, code, row};
 use hyperverge_control_store::params;
@@ -13,6 +13,7 @@ async fn a_batch_that_cannot_be_stored_is_refused_as_busy_and_stored_later() {
         let slot = fleet.slot;
         let batch = fleet.batch(0, vec![row(monitor, slot, Outcome::Ok)]);
         let envelope = fleet.seal(0, &batch);
+
         rename(&fleet, "ALTER TABLE missed_slots RENAME TO gone").await;
         rename(&fleet, "ALTER TABLE agent_batches RENAME TO missed_slots").await;
         let refused = fleet.send(0, &envelope).await;
@@ -21,6 +22,7 @@ async fn a_batch_that_cannot_be_stored_is_refused_as_busy_and_stored_later() {
         assert!(refusal.retry_after_ms > 0 && !refusal.fatal);
         assert_eq!(refusal.number, 1);
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM checks").await, 0);
+
         rename(&fleet, "ALTER TABLE missed_slots RENAME TO agent_batches").await;
         rename(&fleet, "ALTER TABLE gone RENAME TO missed_slots").await;
         assert_eq!(fleet.send(0, &envelope).await.unwrap().stored, 1);

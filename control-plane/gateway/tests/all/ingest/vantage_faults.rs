@@ -1,4 +1,4 @@
-//! What is rebuilt, and tried again, of a time in which agents had no vote.
+//! Tests for replays and backtests of periods in which agents were distrusted.
 
 use crate::ingest::backtest::tick;
 use crate::ingest::fleet::{Fleet, row};
@@ -17,32 +17,35 @@ use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 
-/// Monitors of each agent of the region at fault: one in four may stay bad and it is believed.
+/// Number of monitors per agent in the faulty region. An agent regains trust even if one monitor in
+/// four is still failing.
 const MONITORS: usize = 4;
 
-/// A region with two agents that break together, beside two regions with one agent each.
+/// A fixture with one region whose two agents fail together, and two healthy single-agent regions.
 struct Broken {
     fleet: Fleet,
-    /// Of the correlator's lease.
+    /// The ID under which the correlator's lease is held.
     holder: ProcessId,
-    /// The first of each agent's stays bad for longest.
+    /// Monitor IDs, grouped by faulty agent. The first monitor in each group fails for longest.
     monitors: Vec<MonitorId>,
-    /// The vote of each monitor, as it was at a time.
+    /// Snapshots of live evaluations, as `(time, monitor ID, evaluation)`.
     seen: Vec<(Timestamp, MonitorId, Evaluation)>,
 }
 
 impl Broken {
     async fn new(mut fleet: Fleet) -> Self {
-        // They keep pace: of who is far behind nothing is made that it does not say.
+        // Keep the agents close to the current time, because nothing is inferred from the silence
+        // of an agent that lags far behind.
         fleet.slot += 80;
         let mut monitors = Vec::new();
         for number in 0..2 * MONITORS {
             if number == MONITORS {
-                // The second agent of the region holds the seat of the others.
+                // Assign the remaining monitors to the region's second agent.
                 fleet.enrol_beside(0, 7).await;
                 let last = fleet.probes.len() - 1;
                 fleet.probes.swap(0, last);
             }
+
             let others = if number < MONITORS { 3 } else { 4 };
             let target = format!("https://www.site-{number}.example/");
             let all = fleet.probes.split_off(3);
@@ -50,12 +53,13 @@ impl Broken {
             monitors.push(fleet.monitor_of(&format!("m{number}"), &target).await);
             fleet.probes.extend(all);
         }
+
         let mut broken = Self { fleet, holder: clock::new_id(), monitors, seen: Vec::new() };
         broken.any().await;
         broken
     }
 
-    /// One vote decides.
+    /// Sets every monitor's quorum to a single region.
     async fn any(&mut self) {
         let mut tx = self.fleet.shared.store.begin().await.unwrap();
         for monitor in &self.monitors {
@@ -74,7 +78,8 @@ impl Broken {
         tx.commit().await.unwrap();
     }
 
-    /// Everybody reports `slots` slots; the agents at fault see `bad` of these.
+    /// Reports `slots` slots from every agent. The faulty agents report failures for the `failing`
+    /// monitors.
     async fn report(&mut self, slots: i64, bad: &[MonitorId]) {
         let from = self.fleet.slot;
         for probe in 0..self.fleet.probes.len() {
@@ -84,12 +89,14 @@ impl Broken {
                 _ => self.monitors.clone(),
             };
             let at_fault = probe == 0 || probe == 3;
+
             let mut rows = Vec::new();
             for monitor in own {
                 let fails = at_fault && bad.contains(&monitor);
                 let outcome = if fails { Outcome::Fail } else { Outcome::Ok };
                 rows.extend((from..from + slots).map(|slot| row(monitor, slot, outcome)));
             }
+
             let count = rows.len() as u32;
             assert_eq!(self.fleet.report(probe, rows).await, (count, 0, 0));
             self.look().await;
@@ -98,13 +105,13 @@ impl Broken {
     }
 
     async fn correlate(&mut self) {
-        // One that remembers nothing, so that it compares whenever it is asked.
+        // Use a fresh correlator, so that it compares the agents on every call.
         let mut correlator = Correlator::new(self.holder);
         round(&self.fleet.shared, &mut correlator).await.unwrap();
         self.look().await;
     }
 
-    /// Remembers how everything stands.
+    /// Records the current evaluation of every monitor.
     async fn look(&mut self) {
         tick(&self.fleet).await;
         let mut tx = self.fleet.shared.store.read().await.unwrap();
@@ -117,7 +124,7 @@ impl Broken {
         tick(&self.fleet).await;
     }
 
-    /// Trust has been lost for long enough.
+    /// Backdates the loss of trust, so that the agents can be trusted again.
     async fn suppression_is_over(&self) {
         let sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         self.fleet.execute(sql).await;
@@ -137,12 +144,14 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
             about.iter().filter(|one| one.subject_kind != SubjectKind::Monitor).collect();
         assert_eq!(about.len(), 1, "both agents broke together");
         assert_eq!(about[0].subject_kind, SubjectKind::Region);
+
         broken.report(1, &all).await;
         let stubborn = [all[0], all[MONITORS]];
         broken.suppression_is_over().await;
         broken.report(1, &stubborn).await;
         broken.correlate().await;
         broken.report(1, &stubborn).await;
+
         let doubted =
             |at: &Evaluation| at.regions.iter().any(|region| region.state == RegionState::Unknown);
         assert!(broken.seen.iter().any(|(_, _, at)| doubted(at)), "nobody lost a vote");
@@ -160,6 +169,7 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
             assert_eq!(replay.evaluation().as_ref(), Some(stood));
         }
         drop(tx);
+
         for monitor in stubborn {
             let tx = broken.fleet.shared.store.read().await.unwrap();
             let report = backtest(tx, organisation_id, monitor, broken.question(monitor).await);
@@ -173,7 +183,8 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
 }
 
 impl Broken {
-    /// What the policy makes of it, until everything has waited long enough.
+    /// Builds a backtest of the current policy that runs long enough for all delayed notifications
+    /// to be due.
     async fn question(&self, monitor: MonitorId) -> Question {
         let mut tx = self.fleet.shared.store.read().await.unwrap();
         let organisation = self.fleet.organisation;

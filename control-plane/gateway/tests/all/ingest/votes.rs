@@ -1,4 +1,4 @@
-//! Which regions count for the quorum.
+//! Tests for which regions count towards the quorum.
 
 use crate::ingest::fleet::{Fleet, row};
 use crate::ingest::record::{compute, report, spent};

@@ -1,5 +1,5 @@
-//! Frames nobody should send: each gets an answer that names the rule, and the
-//! gateway goes on for everybody else.
+//! Tests that invalid frames are rejected with a specific error, without affecting other
+//! connections.
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::Site;
@@ -67,13 +67,15 @@ async fn random_bytes_end_a_connection_and_nothing_else() {
     let agent = site.enrolled_agent("eu-west").await;
     let (mut bystander, _) = site.enrolled_agent("us-east").await.session().await;
     let mut rng = StdRng::seed_from_u64(1);
+
     for round in 0..60 {
         let mut noise: Vec<u8> = (0..rng.random_range(1..600)).map(|_| rng.random()).collect();
         if round % 2 == 0 {
-            // A plausible length, so that the noise reaches the decoder.
+            // Prepend a valid length, so that the random bytes reach the decoder.
             let length = u32::try_from(noise.len()).unwrap().to_be_bytes();
             noise.splice(0..0, length);
         }
+
         let mut link = match round % 3 {
             0 => agent.session().await.0,
             _ => agent.connect().await,
@@ -82,12 +84,14 @@ async fn random_bytes_end_a_connection_and_nothing_else() {
             drop(link);
             continue;
         }
+
         link.finish();
         while let Some(body) = link.receive().await {
             let known = matches!(&body, Body::Refusal(refusal) if refusal.fatal);
             assert!(known || matches!(body, Body::Heartbeat(_) | Body::SetManifest(_)), "{body:?}");
         }
     }
+
     bystander.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
     assert!(matches!(bystander.receive().await, Some(Body::Heartbeat(_))));
 }
@@ -96,17 +100,20 @@ async fn random_bytes_end_a_connection_and_nothing_else() {
 async fn when_many_are_under_way_a_client_proves_its_address_and_gets_in() {
     let site = Site::start().await;
     let agent = site.enrolled_agent("eu-west").await;
-    // On a slow machine, the first silent connections would time out before the last ones arrive. A
-    // paused clock stands still while a blocking task runs.
+
+    // Freeze time so that, on a slow machine, the first idle connections don't time out before the
+    // last are opened. A running blocking task stops Tokio's paused clock from auto-advancing.
     let (_clock_stands, test_ends) = std::sync::mpsc::channel::<()>();
     tokio::task::spawn_blocking(move || test_ends.recv());
     tokio::time::pause();
+
     let mut silent = Vec::new();
     let handshakes = &site.shared.metrics.link_handshakes_total;
     while handshakes.with_label_values(&["retry"]).get() == 0 {
         assert!(silent.len() < 1_000, "nobody was asked to prove an address");
         silent.push(agent.handshake(hyperverge_protocol::ALPN).await.unwrap());
     }
+
     let (_link, welcome) = agent.session().await;
     assert_eq!(welcome.region, "eu-west");
     assert!(handshakes.with_label_values(&["retry"]).get() >= 2);

@@ -1,4 +1,4 @@
-//! Agents that are ahead of a database that was set back to a backup.
+//! Tests for agents that are ahead of a database restored from a backup.
 
 use crate::link::fake_agent::{FakeAgent, FakeLink};
 use crate::link::site::Site;
@@ -18,7 +18,7 @@ use hyperverge_test_servers::back_ends::on_both;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-/// A gateway whose batches are really stored.
+/// Starts a gateway with the real ingest pipeline.
 async fn site(store: &Store) -> Site {
     let keys = Keys::generate(&mut clock::rng());
     let shared = Arc::new(Shared::new(store.clone(), keys, Settings::default()));
@@ -51,7 +51,8 @@ fn expected(welcome: &Welcome) -> [u64; 2] {
     })
 }
 
-/// A released agent fills a gap of at most 10,000 with empty batches, and gives up a larger one.
+/// Covers gaps on both sides of 10,000 batches: released agents fill gaps up to that size with
+/// empty batches, and give up on larger gaps.
 #[tokio::test]
 async fn an_agent_goes_on_where_it_is_however_far_ahead() {
     on_both(async |store| {
@@ -69,6 +70,7 @@ async fn an_agent_goes_on_where_it_is_however_far_ahead() {
                 assert_eq!((stored.lane(), stored.number), (lane, number));
             }
         }
+
         let batches = site.number("SELECT COUNT(*) AS n FROM agent_batches").await;
         assert_eq!(batches, Some(4), "nothing but what the agents hold");
     })
@@ -103,7 +105,8 @@ async fn a_number_that_no_agent_can_have_reached_is_refused() {
     assert_eq!(expected(&welcome), [1, 1]);
 }
 
-/// What an agent says about its progress under an unknown set is not about this database's monitors.
+/// Progress reported under an unknown assignment set doesn't apply to the monitors in this
+/// database.
 #[tokio::test]
 async fn an_agent_with_an_unknown_set_gets_a_new_one() {
     on_both(async |store| {
@@ -120,6 +123,7 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
         let (organisation, id) = (site.organisation, agent.id());
         assignments::put_set(&mut tx, &site.shared.keys, organisation, &id, &set).await.unwrap();
         tx.commit().await.unwrap();
+
         for (held, due, known_from) in [(70, false, 70), (90, true, 91), (90, true, 91)] {
             let mut link = agent.connect().await;
             link.send(agent_frame::Body::Hello(Hello { set_version: held, ..agent.hello() })).await;
@@ -138,6 +142,7 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
             let content = lanes[&(id.clone(), 1)].content_version;
             assert_eq!(content, Some(known_from), "{held}");
         }
+
         let row = "SELECT version AS n FROM assignment_sets";
         assert_eq!(site.number(row).await, Some(70));
         let mut tx = store.begin().await.unwrap();

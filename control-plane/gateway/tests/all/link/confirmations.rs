@@ -1,4 +1,4 @@
-//! Orders of bursts reach the agents they are for, from whichever replica signed them.
+//! Tests that confirmation orders reach the right agents, whichever replica signed them.
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{Site, eventually};
@@ -11,7 +11,7 @@ use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{BurstOrder, control_frame::Body};
 use prost::Message;
 
-/// Asks a burst of these agents, each in a region of its own, and signs it.
+/// Creates and signs a confirmation round for `agents`, each in a separate region.
 async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
     let mut tx = site.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
@@ -30,6 +30,7 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
     let regions: Vec<_> = agents.iter().map(|agent| (clock::new_id(), agent.id())).collect();
     confirmations::ask(&mut tx, site.organisation, &new, &regions).await.unwrap();
     tx.commit().await.unwrap();
+
     tasks::confirmations::round(&site.shared).await.unwrap();
     id
 }
@@ -51,12 +52,15 @@ async fn each_session_gets_its_own_orders_once() {
     let far = replica.enrolled_agent("us-east").await;
     let (mut near_link, _) = near.session().await;
     let (mut far_link, _) = far.session().await;
+
     let first = order(&site, &[&near, &far]).await;
     assert_eq!(opened(&site, &near, near_link.receive().await), first);
     assert_eq!(opened(&site, &far, far_link.receive().await), first, "signed by the other replica");
-    // What comes next is the next, not the first again.
+
+    // The next frame must be the second order, not a repeat of the first.
     let second = order(&site, &[&near]).await;
     assert_eq!(opened(&site, &near, near_link.receive().await), second);
+
     let sent = "SELECT COUNT(*) AS n FROM burst_orders WHERE sent_at IS NOT NULL";
     eventually("that is noted", async || site.number(sent).await == Some(3)).await;
     assert_eq!(site.shared.metrics.burst_orders_sent_total.get(), 2);
@@ -73,6 +77,7 @@ async fn a_new_session_gets_what_is_open_and_nothing_that_is_over() {
     for id in [answered, waits] {
         assert_eq!(opened(&site, &agent, link.receive().await), id);
     }
+
     site.execute(
         "UPDATE burst_orders SET answered_at = 1 WHERE burst_id = (SELECT MIN(id) FROM bursts)",
     )

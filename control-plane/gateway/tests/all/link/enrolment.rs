@@ -1,4 +1,4 @@
-//! A token becomes an agent, exactly once.
+//! Tests that a token enrols exactly one agent.
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{Site, acknowledge_all};
@@ -80,16 +80,19 @@ async fn of_many_racing_for_one_token_exactly_one_wins() {
         let racers: Vec<_> = (0..8).map(|_| FakeAgent::new(site.address, site.pin())).collect();
         let races = racers.iter().map(|agent| try_enroll(agent, secret.clone()));
         let answers = futures_util::future::join_all(races).await;
+
         let winners: Vec<_> =
             racers.iter().zip(&answers).filter(|(_, a)| matches!(a, Body::Enrolled(_))).collect();
         assert_eq!(winners.len(), 1, "{answers:?}");
         let losers = answers.iter().filter(|a| code(a) == Some(RefusalCode::TokenUsed));
         assert_eq!(losers.count(), racers.len() - 1, "{answers:?}");
+
         let mut tx = site.shared.store.read().await.unwrap();
         let rows = tx.fetch_all("SELECT id FROM agents", params![]).await.unwrap();
         let ids: Vec<String> = rows.iter().map(|row| row.get("id").unwrap()).collect();
         assert_eq!(ids, [winners[0].0.id()]);
         drop(tx);
+
         site.stop.cancel();
         site.running.await.unwrap();
     })

@@ -1,4 +1,4 @@
-//! An agent that says what the test wants it to say.
+//! A fake agent that lets tests send arbitrary frames.
 
 use crate::link::site::soon;
 use bytes::{Bytes, BytesMut};
@@ -25,7 +25,7 @@ use rustls_pki_types::{
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// A key and where to go with it.
+/// An agent identity and the gateway that it connects to.
 #[derive(Clone)]
 pub(crate) struct FakeAgent {
     pub(crate) key: SigningKey,
@@ -34,7 +34,7 @@ pub(crate) struct FakeAgent {
     pub(crate) process_id: [u8; 16],
 }
 
-/// A connection with its one stream.
+/// A QUIC connection to the gateway, with its single stream.
 pub(crate) struct FakeLink {
     pub(crate) connection: Connection,
     send: SendStream,
@@ -72,7 +72,7 @@ impl FakeAgent {
         }
     }
 
-    /// A sealed batch.
+    /// Returns an empty signed batch.
     pub(crate) fn batch(&self, lane: Lane, number: u64) -> Envelope {
         let batch = ResultBatch {
             agent_id: identity::fingerprint(&self.key).as_bytes().to_vec().into(),
@@ -83,7 +83,7 @@ impl FakeAgent {
         envelope::seal(Purpose::ResultBatch, batch.encode_to_vec().into(), &self.key)
     }
 
-    /// A connection without any stream.
+    /// Completes the QUIC handshake without opening a stream.
     pub(crate) async fn handshake(
         &self,
         alpn: &[u8],
@@ -94,14 +94,14 @@ impl FakeAgent {
         Ok((soon("the handshake", connecting).await?, endpoint))
     }
 
-    /// A connection with a stream on which nothing was said yet.
+    /// Connects and opens a stream without sending anything.
     pub(crate) async fn connect(&self) -> FakeLink {
         let (connection, endpoint) = self.handshake(hyperverge_protocol::ALPN).await.unwrap();
         let (send, recv) = connection.open_bi().await.unwrap();
         FakeLink { connection, send, recv, _endpoint: endpoint }
     }
 
-    /// A session that was welcomed.
+    /// Connects, sends a `Hello` and waits for the `Welcome`.
     pub(crate) async fn session(&self) -> (FakeLink, Welcome) {
         let mut link = self.connect().await;
         link.send(agent_frame::Body::Hello(self.hello())).await;
@@ -122,17 +122,17 @@ impl FakeLink {
         soon("sending", self.send.write_all(bytes)).await.unwrap();
     }
 
-    /// As much of `bytes` as the gateway takes before it closes.
+    /// Sends `bytes`, returning `false` if the gateway closes the stream first.
     pub(crate) async fn try_send_bytes(&mut self, bytes: &[u8]) -> bool {
         soon("sending", self.send.write_all(bytes)).await.is_ok()
     }
 
-    /// Says that nothing more will come.
+    /// Closes the sending half of the stream.
     pub(crate) fn finish(&mut self) {
         self.send.finish().ok();
     }
 
-    /// The next frame; `None` once the gateway has ended the stream.
+    /// Returns the next frame, or `None` once the gateway has closed the stream.
     pub(crate) async fn receive(&mut self) -> Option<Body> {
         soon("a frame", self.read()).await
     }
@@ -146,7 +146,8 @@ impl FakeLink {
         Some(frame.body.unwrap())
     }
 
-    /// Expects a fatal refusal, then the end of the connection with a reason.
+    /// Asserts that the gateway sends a fatal rejection and then closes the connection with the
+    /// same reason.
     pub(crate) async fn refused(&mut self, code: RefusalCode) -> Refusal {
         let Some(Body::Refusal(refusal)) = self.receive().await else { panic!("no refusal") };
         assert_eq!(refusal.code(), code, "{refusal:?}");
@@ -157,7 +158,7 @@ impl FakeLink {
         refusal
     }
 
-    /// The code and reason with which the gateway closed.
+    /// Waits for the gateway to close the connection, and returns the error code and reason.
     pub(crate) async fn closed(&self) -> (u64, String) {
         match soon("the close", self.connection.closed()).await {
             ConnectionError::ApplicationClosed(close) => {
@@ -175,6 +176,7 @@ fn client_config(key: &SigningKey, pin: &VerifyingKey, alpn: &[u8]) -> ClientCon
     let signer = rustls::crypto::ring::sign::any_eddsa_type(&der).unwrap();
     let spki = CertificateDer::from(identity::to_spki(&key.verifying_key()));
     let certified = Arc::new(CertifiedKey::new(vec![spki], signer));
+
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])

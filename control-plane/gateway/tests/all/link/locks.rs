@@ -1,4 +1,4 @@
-//! A gateway whose writes wait for locks.
+//! Tests the gateway's behaviour while its writes are blocked by database locks.
 
 use crate::link::site::{Site, acknowledge_all, eventually};
 use hyperverge_control_base::clock;
@@ -14,8 +14,10 @@ async fn locked_agent_keeps_its_session() {
         let site = Site::over(store.clone(), acknowledge_all()).await;
         let agent = site.enrolled_agent("eu-west").await;
         let (mut link, _) = agent.session().await;
+
         let mut tx = store.begin().await.unwrap();
         lock_lanes(&mut tx, vec![agent.id()]).await.unwrap();
+
         let (began, mut beats) = (clock::monotonic(), tokio::time::interval(GATEWAY_POLL));
         while began.elapsed() < GATEWAY_CUT_OFF + 2 * GATEWAY_POLL {
             beats.tick().await;
@@ -23,7 +25,8 @@ async fn locked_agent_keeps_its_session() {
             let reply = link.receive().await;
             assert!(matches!(reply, Some(Body::Heartbeat(_))), "{reply:?}");
         }
-        // SQLite has one writer, so the whole gateway waits there.
+
+        // Skip this check on SQLite, where the single writer lock blocks the whole gateway.
         if tx.dialect() == Dialect::Postgres {
             let noted = "SELECT COUNT(*) AS n FROM presence, leases
                 WHERE heard_at - since > 7000 AND name = 'delayed_heartbeats'";

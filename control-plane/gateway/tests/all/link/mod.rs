@@ -1,8 +1,8 @@
-//! The gateway as an agent sees it: real QUIC on a loopback port, a real store,
-//! and an agent of the test's own ([`fake_agent`]) that can also misbehave.
+//! Tests the gateway from an agent's perspective, using real QUIC on a loopback port, a real
+//! database and a [`fake_agent`] that can misbehave.
 //!
-//! To add a story: a module here that starts a [`site::Site`]. What must hold on
-//! both back ends runs in `back_ends::on_both`.
+//! To add tests, create a module here that starts a [`site::TestGateway`]. Use `back_ends::on_both`
+//! for behaviour that must hold on both databases.
 
 mod abuse;
 mod ahead;

@@ -1,4 +1,4 @@
-//! A Hello becomes a session, and a session ends for a reason.
+//! Tests for starting and closing sessions.
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{Site, eventually, soon};
@@ -16,6 +16,7 @@ async fn a_welcome_says_the_time_the_region_and_the_expected_numbers() {
     let before = site.shared.store.now().await.unwrap();
     let (_link, welcome) = agent.session().await;
     let after = site.shared.store.now().await.unwrap();
+
     let numbers: Vec<_> = welcome.lanes.iter().map(|l| (l.lane(), l.next_number)).collect();
     assert_eq!(numbers, [(Lane::Live, 1), (Lane::Backlog, 42)]);
     assert_eq!(welcome.boot_time_ms, 77);
@@ -26,6 +27,7 @@ async fn a_welcome_says_the_time_the_region_and_the_expected_numbers() {
         "{welcome:?}"
     );
     assert_eq!(site.shared.metrics.link_agents_connected.get(), 1);
+
     let said = "SELECT COUNT(*) AS n FROM agents WHERE version = '0.1.0' AND host_name = 'probe-1'
         AND capabilities LIKE '%probe:http%' AND session_id IS NOT NULL
         AND wall_skew_ms BETWEEN -5000 AND 5000";
@@ -58,6 +60,7 @@ async fn heartbeats_are_answered_with_the_databases_time_and_noted() {
     let agent = site.enrolled_agent("eu-west").await;
     let (mut link, _) = agent.session().await;
     site.execute("UPDATE agents SET last_heartbeat_at = 0").await;
+
     let heartbeat = Heartbeat {
         boot_time_ms: 123,
         wall_time_ms: (clock::wall_ms() - TimeDelta::from_hours(1)).as_millis(),
@@ -69,6 +72,7 @@ async fn heartbeats_are_answered_with_the_databases_time_and_noted() {
     assert_eq!(reply.boot_time_ms, 123);
     assert!((now.as_millis() - reply.control_time_ms).abs() < 5_000, "{reply:?} at {now}");
     assert!(reply.backlog_credit > 0);
+
     let noted = "SELECT COUNT(*) AS n FROM agents
         WHERE last_heartbeat_at > 0 AND wall_skew_ms BETWEEN -3700000 AND -3500000";
     eventually("the heartbeat is noted", async || site.number(noted).await == Some(1)).await;
@@ -82,6 +86,7 @@ async fn a_revoked_agents_session_ends_within_seconds_on_every_replica() {
     let there = FakeAgent { address: replica.address, ..site.enrolled_agent("us-east").await };
     let (mut first, _) = here.session().await;
     let (mut second, _) = there.session().await;
+
     let began = clock::monotonic();
     site.execute("UPDATE agents SET state = 'revoked'").await;
     first.refused(RefusalCode::Revoked).await;
@@ -143,19 +148,21 @@ async fn a_goodbye_ends_a_session_and_a_stop_ends_all() {
     soon("the gateway's end", site.running).await.unwrap();
 }
 
-/// While no gateway gives signs, nobody is late.
+/// Gateway heartbeats matter because agents are only considered overdue while a gateway is running.
 #[tokio::test]
 async fn a_gateway_says_that_it_is_there_with_or_without_agents() {
     let site = Site::start().await;
     let replica = site.beside().await;
     let there = "SELECT COUNT(*) AS n FROM presence";
     eventually("both give signs", async || site.number(there).await == Some(2)).await;
+
     site.execute("UPDATE presence SET since = 7").await;
     let newest = "SELECT MIN(heard_at) AS n FROM presence";
     let first = site.number(newest).await;
     eventually("and go on", async || site.number(newest).await > first).await;
     let kept = "SELECT COUNT(*) AS n FROM presence WHERE since = 7";
     assert_eq!(site.number(kept).await, Some(2), "without a pause");
+
     site.execute("UPDATE presence SET heard_at = heard_at - 20000").await;
     eventually("a pause begins anew", async || site.number(there).await == Some(4)).await;
     assert_eq!(site.number(kept).await, Some(2), "the earlier runs stay");

@@ -1,4 +1,4 @@
-//! Signed sets reach the agents they are for, from whichever replica stored them.
+//! Tests that signed assignment sets reach the right agents, whichever replica stored them.
 
 use crate::link::site::{Site, eventually};
 use hyperverge_control_core::time::Timestamp;
@@ -20,6 +20,7 @@ async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
         parts: parts.iter().map(|part| part.to_vec()).collect(),
         issued_at: Timestamp::from_millis(version),
     };
+
     let mut tx = site.shared.store.begin().await.unwrap();
     assert!(
         assignments::put_set(&mut tx, &site.shared.keys, site.organisation, agent_id, &stored)
@@ -34,6 +35,7 @@ async fn a_new_set_is_sent_whole_and_its_acceptance_noted() {
     let site = Site::start().await;
     let agent = site.enrolled_agent("eu-west").await;
     let (mut link, _) = agent.session().await;
+
     for version in [5, 9] {
         store_set(&site, &agent.id(), version, &[b"first", b"second"]).await;
         site.shared.wake.gateway.notify_one();
@@ -49,6 +51,7 @@ async fn a_new_set_is_sent_whole_and_its_acceptance_noted() {
             assert_eq!(part.payload, bytes);
         }
     }
+
     link.send(agent_frame::Body::SetAccepted(SetAccepted { version: 9 })).await;
     let accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 9";
     eventually("the acceptance is noted", async || site.number(accepted).await == Some(1)).await;
@@ -65,6 +68,7 @@ async fn an_agent_that_holds_the_newest_set_is_not_sent_it_again() {
     assert!(matches!(link.receive().await, Some(Body::Welcome(_))));
     let accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 7";
     eventually("the held set is noted", async || site.number(accepted).await == Some(1)).await;
+
     store_set(&site, &agent.id(), 8, &[b"newer"]).await;
     assert!(matches!(link.receive().await, Some(Body::SetManifest(_))));
     assert!(matches!(link.receive().await, Some(Body::SetPart(part)) if part.version == 8));
@@ -79,10 +83,12 @@ async fn an_agent_that_does_not_read_is_still_cut_off_when_it_is_revoked() {
     store_set(&site, &agent.id(), 5, &[part.as_slice(); 16]).await;
     let sent = &site.shared.metrics;
     site.shared.wake.gateway.notify_one();
-    // The set is larger than the window, so a gateway that has begun to send it cannot finish.
+
+    // The set exceeds the flow control window, so the gateway blocks partway through sending it.
     eventually("bytes are on the way", async || link.connection.stats().udp_rx.bytes > 128 * 1024)
         .await;
     assert_eq!(sent.link_sets_sent_total.get(), 0);
+
     let began = hyperverge_control_base::clock::monotonic();
     site.execute("UPDATE agents SET state = 'revoked'").await;
     assert_eq!(link.closed().await.1, "this agent is revoked");

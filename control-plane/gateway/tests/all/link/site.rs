@@ -1,4 +1,5 @@
-//! A gateway over a fresh database, with one organisation and regions on demand.
+//! A test fixture that runs a gateway on a fresh database with one organisation. Regions are
+//! created on demand.
 
 use crate::link::fake_agent::FakeAgent;
 use ed25519_dalek::VerifyingKey;
@@ -22,7 +23,7 @@ use tempfile::TempDir;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-/// How long anything in these tests may take to come true.
+/// Timeout for every wait in these tests.
 const PATIENCE: Duration = Duration::from_secs(15);
 
 /// A running gateway.
@@ -36,12 +37,12 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    /// On SQLite, acknowledging every batch.
+    /// Starts a gateway on SQLite that acknowledges every batch.
     pub(crate) async fn start() -> Self {
         Self::with_submit(acknowledge_all()).await
     }
 
-    /// On SQLite.
+    /// Starts a gateway on SQLite that passes batches to `submit`.
     pub(crate) async fn with_submit(submit: Submit) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = sqlite_store(dir.path()).await;
@@ -50,7 +51,7 @@ impl Site {
         site
     }
 
-    /// Over an open, empty store.
+    /// Starts a gateway on an existing, empty store.
     pub(crate) async fn over(store: Store, submit: Submit) -> Self {
         let organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
@@ -61,7 +62,7 @@ impl Site {
         Self::replica(store, keys, organisation, submit).await
     }
 
-    /// A second gateway over the same database.
+    /// Starts another gateway on the same database.
     pub(crate) async fn beside(&self) -> Self {
         let shared = &self.shared;
         let (store, keys) = (shared.store.clone(), shared.keys.clone());
@@ -82,21 +83,23 @@ impl Site {
         Self { shared, address, organisation, stop, running, _dir: None }
     }
 
-    /// The key agents must pin.
+    /// Returns the public key that agents must pin.
     pub(crate) fn pin(&self) -> VerifyingKey {
         self.shared.keys.link().verifying_key()
     }
 
-    /// Makes an enrolment token; its secret.
+    /// Creates an enrolment token and returns its secret.
     pub(crate) async fn token(&self, region: &str, lifetime_ms: TimeDelta) -> Vec<u8> {
         let id: EnrollmentTokenId = clock::new_id();
         let secret = [id.as_bytes().as_slice(), id.as_bytes().as_slice()].concat();
+
         let mut tx = self.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let region_id = clock::new_id();
         let ensured = regions::ensure(&mut tx, self.organisation, region_id, region, now);
         ensured.await.unwrap();
         let known = regions::by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
+
         let token = NewToken {
             trusted_keys: Default::default(),
             id,
@@ -113,7 +116,7 @@ impl Site {
         secret
     }
 
-    /// An agent that is enrolled in `region`.
+    /// Enrols a new agent in `region`.
     pub(crate) async fn enrolled_agent(&self, region: &str) -> FakeAgent {
         let agent = FakeAgent::new(self.address, self.pin());
         let secret = self.token(region, TimeDelta::from_hours(1)).await;
@@ -123,14 +126,14 @@ impl Site {
         agent
     }
 
-    /// One column of the only row of a query.
+    /// Returns column `n` of a query that yields a single row.
     pub(crate) async fn number(&self, sql: &'static str) -> Option<i64> {
         let mut tx = self.shared.store.read().await.unwrap();
         let row = tx.fetch_optional(sql, params![]).await.unwrap().unwrap();
         row.get("n").unwrap()
     }
 
-    /// Runs a statement.
+    /// Executes an SQL statement in its own transaction.
     pub(crate) async fn execute(&self, sql: &'static str) {
         let mut tx = self.shared.store.begin().await.unwrap();
         tx.execute(sql, params![]).await.unwrap();
@@ -148,13 +151,13 @@ pub(crate) async fn eventually<F: Future<Output = bool>>(what: &str, condition: 
     assert!(tokio::time::timeout(PATIENCE, wait).await.is_ok(), "never came true: {what}");
 }
 
-/// Waits for `future`, but not for ever.
+/// Awaits `future`, panicking if it takes longer than `TEST_TIMEOUT`.
 pub(crate) async fn soon<F: Future>(what: &str, future: F) -> F::Output {
     let waited = tokio::time::timeout(PATIENCE, future).await;
     waited.unwrap_or_else(|_| panic!("took too long: {what}"))
 }
 
-/// Answers every batch as stored.
+/// Returns a mock ingest that acknowledges every batch.
 pub(crate) fn acknowledge_all() -> Submit {
     Arc::new(|_source, envelope| {
         Box::pin(async move {
