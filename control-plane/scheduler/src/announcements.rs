@@ -1,4 +1,4 @@
-//! Announces the occurrences of repeating maintenance windows on status pages, as planned work.
+//! Publishes occurrences of recurring maintenance windows on status pages as scheduled maintenance.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::StatusPostId;
@@ -13,7 +13,7 @@ use hyperverge_control_store::status_pages::{
 };
 use hyperverge_control_store::{Record, StoreError, Tx, monitors, status_subscribers};
 
-/// Compares what each page has announced with its windows, and writes the difference.
+/// Reconciles each status page's announcements with its maintenance windows.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let pages = announcements::pages(&mut shared.store.read().await?).await?;
     for (organisation_id, stored) in pages {
@@ -21,7 +21,9 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         if due(&mut shared.store.read().await?, key, &stored).await?.is_empty() {
             continue;
         }
-        // Decided again under the page's lock, because the page may have changed or be gone.
+
+        // Plan again while holding the page's lock, because the page may have been changed or
+        // deleted.
         let mut tx = shared.store.begin().await?;
         let Some(stored) = STATUS_PAGES.lock(&mut tx, organisation_id, stored.id).await? else {
             continue;
@@ -30,6 +32,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
             apply(&mut tx, key, step).await?;
         }
         tx.commit().await?;
+
         shared.status_pages.outdate();
         shared.wake.tell_subscribers();
     }
@@ -42,9 +45,11 @@ async fn due(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<Step>
     let windows = announcements::windows(tx, organisation, now).await?.into_iter();
     let windows: Vec<Window> =
         windows.map(|it| Window { times: it.times(&ahead), suppression: it.suppression }).collect();
+
     let ids = monitors::ids_of(tx, organisation, Vec::from_iter(stored.page.monitors())).await?;
     let specs = monitors::newest_specs(tx, organisation, ids.into_values().collect()).await?;
     let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
+
     let announced = announcements::of_page(tx, key).await?;
     Ok(steps(&stored.page, &labels, &windows, &announced, now))
 }
@@ -56,14 +61,14 @@ async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> 
         Step::Revise(one) => {
             let id = announcements::revise(tx, key, &one).await?;
             let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
-            (row.post.title, row.post.parts) = (one.title, one.parts);
+            row.post.title = one.title; row.post.parts = one.parts;
             row.revise(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
         Step::Move(time, one) => {
             let id = announcements::remove(tx, key, &time).await?;
             let is_open = |row: &StoredPost| row.post.over_at(now).is_none();
-            // Without an open post, the next round announces the new time as new work.
+            // If the post is no longer open, the next run announces the new time in a new post.
             let Some(mut row) = post(tx, key, id).await?.filter(is_open) else { return Ok(()) };
             announcements::add(tx, key, &one, row.post.id).await?;
             if let Some(at) = one.reschedule(&mut row.post, now) {
@@ -83,7 +88,8 @@ async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> 
             row.revise(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
-        // A page shows a limited number of posts, and nightly work would displace its incidents.
+        // Delete routine posts. A page shows a limited number of posts, so nightly maintenance
+        // would otherwise push out its incidents.
         Step::Forget(time) => {
             let id = announcements::remove(tx, key, &time).await?;
             let is_routine = |row: &StoredPost| {
@@ -116,7 +122,7 @@ async fn announce(
     status_subscribers::tell(tx, organisation_id, (page_id, id), now, now).await
 }
 
-/// The locked post of an announcement, unless somebody has deleted it.
+/// Locks and returns an announcement's post, or `None` if it has been deleted.
 async fn post(
     tx: &mut Tx,
     key: PageKey,

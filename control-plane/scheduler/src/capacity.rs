@@ -1,4 +1,4 @@
-//! Notifies people days before the disk of the database is full.
+//! Warns users several days before the database runs out of disk space.
 
 use crate::table::CAPACITY;
 use hyperverge_control_core::capacity::Measured;
@@ -11,16 +11,17 @@ use hyperverge_control_store::{StoreError, organisations, size};
 use hyperverge_logging::warn;
 use serde_json::json;
 
-/// The subject of the incident.
+/// Name and ID of the subject used for disk space incidents.
 const NAME: &str = "control-plane";
 
-/// Measures the database. Notifies people if this process holds the lease.
+/// Measures the database size, and updates the disk space incident if this process holds the lease.
 pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.read().await?;
     let size = size::size(&mut tx, settings.sqlite_file().as_deref()).await?;
     drop(tx);
     shared.metrics.database_bytes.set(size.database_bytes);
+
     let retention = &settings.retention;
     let (results, uptime) = (retention.results_days.into(), retention.uptime_days.into());
     let days = size.measured.forecast(results, uptime).days_until_full;
@@ -38,6 +39,7 @@ async fn notify(
         return Ok(());
     }
     let Some(organisation) = organisations::first(&mut tx).await? else { return Ok(()) };
+
     let (kind, now) = (SubjectKind::Database, tx.now().await?);
     let subject = Subject { kind, id: NAME.to_owned(), name: NAME.to_owned() };
     let condition = |open: Option<&_>| disk::condition(open, days, measured.free_bytes, now);
@@ -46,6 +48,7 @@ async fn notify(
     let (change, _) =
         incidents::follow(&mut tx, organisation, &subject, condition, evidence, now).await?;
     tx.commit().await?;
+
     if let Some(change) = change {
         warn!(summary = change.summary, "the database's disk");
         shared.wake.correlator.notify_one();

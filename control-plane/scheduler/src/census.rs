@@ -1,22 +1,24 @@
-//! Counts agents by state and open incidents by scope, and how far results are behind, for `/metrics`.
+//! Updates the `/metrics` gauges for agents by state, open incidents by scope, and result lag.
 //!
-//! The numbers come from the database, so every replica that runs this task shows the same ones. A
-//! dashboard must take their maximum, not their sum.
+//! The values come from the database, so every replica that runs this task reports the same
+//! numbers. Dashboards must aggregate them with `max` rather than `sum`.
 
 use hyperverge_control_services::metrics::labels;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, params, states};
 use prometheus::IntGaugeVec;
 
-/// Counts once.
+/// Refreshes the gauges from the database.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     const AGENTS: &str = "SELECT
             CASE WHEN state = 'enrolled' AND lost_at IS NOT NULL THEN 'lost' ELSE state END AS word,
             COUNT(*) AS count FROM agents GROUP BY 1";
     const INCIDENTS: &str = "SELECT scope AS word, COUNT(*) AS count FROM incidents
         WHERE resolved_at IS NULL GROUP BY scope";
+
     show(shared, AGENTS, &shared.metrics.agents, &labels::agent_states()).await?;
     show(shared, INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await?;
+
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     shared.metrics.results_behind_seconds.set(states::lag(&mut tx, None, now).await?.as_secs());
@@ -35,6 +37,7 @@ async fn show(
     for row in &rows {
         counts.push((row.get::<String>("word")?, row.get::<i64>("count")?));
     }
+
     for word in words {
         let count = counts.iter().find(|(counted, _)| counted == word).map_or(0, |(_, n)| *n);
         gauges.with_label_values(&[word]).set(count);

@@ -1,6 +1,8 @@
-//! Warns of certificates that expire soon (`hyperverge_control_core::incident::certificate`).
+//! Opens warnings for certificates that expire soon. The rules are in
+//! `hyperverge_control_core::incident::certificate`.
 //!
-//! Ingest notes the monitors. A round reads one page of them, and locks only those that change.
+//! Ingest flags the monitors to examine. Each run reads one page of them, and locks only the
+//! monitors that need updating.
 
 use crate::task::{Outcome, Process, Worker};
 use async_trait::async_trait;
@@ -16,27 +18,30 @@ use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::{StoreError, Tx, states, upgrades};
 use serde_json::json;
 
-/// Monitors of one round.
+/// Maximum number of monitors examined per run.
 const PAGE: i64 = 200;
 
-/// Where the next round continues.
+/// The pagination cursor at which the next run resumes.
 #[derive(Debug, Default)]
 pub(crate) struct Cursor(MonitorKey);
 
 #[async_trait]
 impl Worker for Cursor {
     async fn round(&mut self, process: &Process) -> Outcome {
-        // The monitors of one certificate must be ready within the group wait.
+        // Run again immediately after a change, so that all monitors sharing a certificate are
+        // processed within the group wait.
         Ok(round(&process.shared, &mut self.0).await?.into())
     }
 }
 
-/// Handles the page after `cursor`. Returns whether an incident changed.
+/// Processes the page of monitors after `cursor`. Returns `true` if an incident change needs a
+/// notification.
 pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     let page = certificates::watched(&mut tx, *cursor, PAGE).await?;
     drop(tx);
     *cursor = page.get(PAGE as usize - 1).copied().unwrap_or_default();
+
     let mut summary = EvaluationSummary::default();
     for keys in page.chunk_by(|a, b| a.0 == b.0) {
         let (organisation_id, ids) = (keys[0].0, keys.iter().map(|(_, id)| *id).collect());
@@ -48,6 +53,7 @@ pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, Sto
             summary.add(write(shared, organisation_id, ids).await?);
         }
     }
+
     summary.count(&shared.metrics);
     if summary.intents > 0 {
         shared.wake.correlator.notify_one();
@@ -55,7 +61,7 @@ pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, Sto
     Ok(summary.intents > 0)
 }
 
-/// What changes for one monitor.
+/// A planned change to a monitor's certificate warning.
 struct MonitorChange {
     monitor_id: MonitorId,
     warned: Option<Warned>,
@@ -74,6 +80,7 @@ async fn write(
         certificates::set_warned(&mut tx, (organisation_id, one.monitor_id), one.warned).await?;
         changes.extend(one.incident.inspect(|it| summary.note(&it.subject.name, &it.change)));
     }
+
     let now = tx.now().await?;
     incidents::record_all(&mut tx, organisation_id, &changes, now).await?;
     tx.commit().await?;
@@ -89,6 +96,7 @@ async fn decide(
     let (settings, now, kind) = (shared.settings(), tx.now().await?, SubjectKind::Monitor);
     let is_upgraded = upgrades::made_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
     let is_on = settings.certificates.warns(is_upgraded);
+
     let subjects = ids.iter().map(MonitorId::to_string).collect();
     let mut open = incidents::open_on(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::verdicts(tx, organisation_id, ids.clone()).await?;
@@ -96,12 +104,14 @@ async fn decide(
     let specs = states::specs(tx, organisation_id, &ids).await?;
     let warning = open.values().filter_map(|(incident, _)| incident.monitor_id());
     let watched = states::watched(tx, organisation_id, &Vec::from_iter(warning)).await?;
+
     let mut changed = Vec::new();
     for (monitor_id, warned) in certificates::warned(tx, organisation_id, ids).await? {
         let Some((_, _, spec)) = specs.iter().find(|(id, ..)| *id == monitor_id) else {
             changed.push(MonitorChange { monitor_id, warned: None, incident: None });
             continue;
         };
+
         let (incident, open) = open.remove(&monitor_id.to_string()).unzip();
         let seats =
             watched.iter().filter(|it| it.monitor_id == monitor_id).flat_map(|it| &it.seats);
@@ -115,6 +125,7 @@ async fn decide(
             is_down: verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down),
             group_wait_ms: settings.correlator.group_wait_ms(),
         };
+
         let plan = plan(&input, now);
         let incident = plan.change.map(|change| NewChange {
             subject: Subject { kind, id: monitor_id.to_string(), name: spec.name.clone() },

@@ -1,4 +1,5 @@
-//! Reports a channel that keeps failing through the other channels, and catches up when it works again.
+//! Reports a persistently failing notification channel through the other channels, and retries its
+//! deliveries once it recovers.
 
 use crate::table::CHANNELS;
 use hyperverge_control_core::ids::ProcessId;
@@ -6,12 +7,13 @@ use hyperverge_control_services::evaluation::evaluate_channel;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
 
-/// Checks every channel, if this process holds the lease.
+/// Evaluates the health of every channel, if this process holds the lease.
 pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     if CHANNELS.lease(&mut tx, holder).await?.is_none() {
         return Ok(());
     }
+
     let now = tx.now().await?;
     let mut has_changed = false;
     for organisation in organisations::ids(&mut tx).await? {
@@ -21,6 +23,7 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
     }
     let revived = deliveries::revive(&mut tx).await?;
     tx.commit().await?;
+
     if revived > 0 {
         shared.wake.delivery.notify_one();
     }

@@ -1,8 +1,8 @@
-//! Packs older checks into a few bytes each, and deletes the oldest.
+//! Compacts older checks to a few bytes each, and deletes expired checks.
 //!
-//! A round packs some of the checks that are due, and then some results that an older version
-//! stored. It reads and packs first, so that it locks the database only briefly. If the process
-//! ends in between, nothing has changed.
+//! Each run compacts a batch of due checks, then converts a batch of results from the legacy
+//! format. Reading and encoding happen before the write transaction to keep locks short. If the
+//! process exits between the two, the database is unchanged.
 
 use crate::limits::{
     COMPACTED_AFTER, COMPACTED_CHECKS, COMPACTED_SERIES, COMPACTION_INTERVAL, CONVERTED_RESULTS,
@@ -24,16 +24,16 @@ use std::sync::{Mutex, PoisonError};
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// What a process remembers between rounds.
+/// Progress of the legacy result conversion, kept in memory between runs.
 #[derive(Debug, Default)]
 pub struct Progress {
-    /// The monitor whose old results are being converted.
+    /// The monitor whose legacy results are being converted.
     monitor: Option<MonitorId>,
-    /// Results that were converted since the last log line.
+    /// Number of results converted since progress was last logged.
     converted: u64,
 }
 
-/// The task, with its progress.
+/// The compaction task and its in-memory state.
 #[derive(Debug, Default)]
 pub(crate) struct Compactor(Mutex<Progress>);
 
@@ -44,7 +44,7 @@ impl Worker for Compactor {
     }
 }
 
-/// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
+/// Runs one compaction pass if this process holds the lease. Returns `true` if more work remains.
 pub async fn round(
     shared: &Shared,
     holder: ProcessId,
@@ -58,10 +58,11 @@ pub async fn round(
     Ok(convert(shared, &lease, progress).await? || redact(shared, &lease).await? || packed)
 }
 
-/// Removes the secrets that an older version left in some results.
+/// Redacts secrets from a batch of results stored by an older version.
 async fn redact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let step = RedactionStep::read(&mut shared.store.read().await?).await?;
     let Some(step) = step else { return Ok(false) };
+
     let mut tx = shared.store.begin().await?;
     if !leases::guard(&mut tx, lease).await? {
         return Ok(false);
@@ -74,16 +75,18 @@ async fn redact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     Ok(has_more)
 }
 
-/// Packs the series that have waited longest since their last compaction.
+/// Compacts the least recently compacted series.
 async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let due = now - TimeDelta::from_std(COMPACTION_INTERVAL);
     let all = compaction::due(&mut tx, due, COMPACTED_SERIES).await?;
+
     let (mut packed, mut checks) = (Vec::new(), 0);
     let before_us = (now - TimeDelta::from_std(COMPACTED_AFTER)).to_micros();
     for series in &all {
-        // Pack a series whole. Packing a part would repeat the work for the same day.
+        // Give each series the full limit, because compacting it in parts would re-encode the same
+        // day repeatedly.
         let one = compaction::pack(&mut tx, series, before_us, COMPACTED_CHECKS).await?;
         checks += one.checks;
         packed.push(one);
@@ -95,11 +98,13 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     if packed.is_empty() {
         return Ok(false);
     }
+
     let has_more = packed.len() < all.len()
         || all.len() as i64 >= COMPACTED_SERIES
         || packed.iter().any(|one: &PackedChecks| one.has_more);
     let retention = shared.settings().retention.clone();
     let kept = |days: u32| now - i64::from(days) * DAY_MS;
+
     let mut tx = shared.store.begin().await?;
     if !leases::guard(&mut tx, lease).await? {
         return Ok(false);
@@ -111,13 +116,14 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
         forgotten += compaction::forget(&mut tx, series, results, summaries).await?;
     }
     tx.commit().await?;
+
     shared.metrics.results_compacted_total.inc_by(checks as u64);
     let counter = &shared.metrics.retention_rows_deleted_total;
     counter.with_label_values(&["results"]).inc_by(forgotten);
     Ok(has_more)
 }
 
-/// Converts some results that an older version stored.
+/// Converts a batch of results from the legacy storage format.
 async fn convert(
     shared: &Shared,
     lease: &Lease,
@@ -133,12 +139,13 @@ async fn convert(
         }
         return Ok(false);
     };
+
     let (organisation_id, monitor_id, _) = packed.place;
     let is_new = {
         let progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         progress.monitor != Some(monitor_id)
     };
-    // Read this before any result of the monitor is converted.
+    // The verdicts must be rebuilt before any of the monitor's results are converted.
     let earlier = match is_new {
         true => earlier_verdicts(&mut tx, organisation_id, monitor_id).await?,
         false => Vec::new(),
@@ -148,6 +155,7 @@ async fn convert(
         false => None,
     };
     drop(tx);
+
     let results = packed.results;
     let mut tx = shared.store.begin().await?;
     if !leases::guard(&mut tx, lease).await? {
@@ -156,6 +164,7 @@ async fn convert(
     uptime::add_earlier(&mut tx, organisation_id, monitor_id, &earlier).await?;
     compaction::write_old(&mut tx, packed).await?;
     tx.commit().await?;
+
     shared.metrics.results_converted_total.inc_by(results);
     let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
     progress.converted += results;
@@ -168,7 +177,8 @@ async fn convert(
     Ok(true)
 }
 
-/// Rebuilds the monitor's verdicts from before they were recorded, from its results and incidents.
+/// Reconstructs a monitor's verdicts from its results and incidents, for the period before verdict
+/// history was recorded.
 async fn earlier_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,8 +1,8 @@
-//! Signs the orders for confirmation checks, and closes rounds that have expired.
+//! Signs orders for confirmation checks and closes expired confirmation rounds.
 //!
-//! A failure is confirmed within seconds, so a signal starts this task at once. The timer finds
-//! orders from other processes. No lease is needed: if two schedulers sign the same order, the
-//! results are equal.
+//! Failures should be confirmed within seconds, so a signal triggers this task immediately. The
+//! timer picks up orders created by other processes. No lease is needed, because two schedulers
+//! signing the same order produce identical results.
 
 use crate::limits::{CONFIRMATION_ORDERS_SIGNED, CONFIRMATIONS_EXPIRED};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use hyperverge_protocol::wire::BurstOrder;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Why a run of this task failed.
+/// An error from signing or expiring orders.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfirmationError {
     #[error("a database operation failed")]
@@ -27,7 +27,7 @@ pub enum ConfirmationError {
     AgentId(#[from] IdentityError),
 }
 
-/// Signs waiting orders, and closes expired rounds.
+/// Signs pending orders and closes expired rounds.
 pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -38,6 +38,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     if orders.is_empty() && !over {
         return Ok(());
     }
+
     let mut tx = shared.store.begin().await?;
     let mut signed = 0;
     for order in &orders {
@@ -46,6 +47,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     }
     let expired = confirmations::expire(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
     tx.commit().await?;
+
     shared.metrics.burst_orders_signed_total.inc_by(signed);
     if signed > 0 {
         shared.wake.gateway.notify_one();
@@ -59,7 +61,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     Ok(())
 }
 
-/// The assignment key that signs for each of these agents.
+/// Returns the assignment key to sign each agent's orders with, keyed by agent ID.
 pub(super) async fn signers(
     shared: &Shared,
     tx: &mut Tx,

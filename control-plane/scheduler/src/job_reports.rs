@@ -1,18 +1,20 @@
-//! Stores the reports of jobs that waited on the disk for SQLite's writer.
+//! Stores heartbeat pings that were spooled to disk while SQLite's write lock was busy.
 
 use hyperverge_control_services::evaluation::{EvaluationSummary, add_report};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::job_spool::SpooledReport;
 use hyperverge_control_store::{StoreError, heartbeats};
 
-/// Returns whether more reports may wait.
+/// Stores the oldest spooled pings. Returns `true` if more may remain.
 pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     let Some(spool) = shared.store.job_spool() else { return Ok(false) };
     if spool.is_empty().await? {
         return Ok(false);
     }
+
     let mut tx = shared.store.begin().await?;
-    // Read after the wait, so that a report that came in time is stored before its job counts as late.
+    // Read the spool after acquiring the write lock, so that a ping that arrived on time is stored
+    // before its job is considered late.
     let reports = spool.oldest().await?;
     let wait = shared.settings().correlator.group_wait_ms();
     let mut summary = EvaluationSummary::default();
@@ -23,6 +25,7 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
         }
     }
     tx.commit().await?;
+
     summary.count(&shared.metrics);
     if summary.intents > 0 {
         shared.wake.correlator.notify_one();

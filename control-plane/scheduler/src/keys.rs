@@ -1,7 +1,7 @@
-//! Follows key rotations. Every process runs this, whatever its roles.
+//! Applies key rotations. This task runs in every process, regardless of its roles.
 //!
-//! It reads the key files again while the database knows a key that the process lacks. It stores
-//! which keys the process has, and puts a next key into use once every process has it.
+//! While the database lists a key that the process lacks, the task reloads the key files. It also
+//! publishes which keys the process holds, and activates a new key once every process has it.
 
 use crate::limits::{KEY_HOLDER_RENEWAL, KEYS_POLL};
 use crate::task::{Outcome, Process, Worker};
@@ -15,10 +15,10 @@ use hyperverge_control_store::key_holders::{self, KeyHolder};
 use hyperverge_logging::{debug, info};
 use std::time::Instant;
 
-/// What the process stored about itself, and when.
+/// The key state that this process last published, and when it was published.
 type Stored = Option<(KeyHolder, Instant)>;
 
-/// The task, with what it has stored.
+/// The key rotation task and its in-memory state.
 #[derive(Debug, Default)]
 pub(crate) struct KeyFollower(Stored);
 
@@ -48,9 +48,10 @@ async fn round(
     let known = key_fingerprints::all(&mut shared.store.read().await?).await?;
     let before = holder(shared);
     let lacks_one = known.iter().any(|key| !before.held.contains(&key.fingerprint));
-    // A file that is being copied may be damaged for a moment.
+    // Ignore read errors, because a key file may be briefly incomplete while it is being copied.
     let files = lacks_one.then(|| keys::open(&shared.settings(), with_assignment, Absent::Refuse));
     let arranged = shared.keys.arrange(files.and_then(Result::ok).as_ref(), &known);
+
     let after = holder(shared);
     if after != before {
         info!("the keys of the installation have changed");
@@ -72,6 +73,7 @@ async fn store(
     if !has_next && stored.as_ref().is_some_and(is_fresh) {
         return Ok(());
     }
+
     let mut tx = shared.store.begin().await?;
     key_holders::put(&mut tx, shared.run, &holder).await?;
     if has_next {

@@ -1,11 +1,16 @@
-//! The periodic tasks of all roles. Most belong to the role `scheduler`.
+//! Periodic background tasks for all roles. Most run in the `scheduler` role.
 //!
-//! Each task runs on a signal and on a timer. It takes no input, compares what is stored with what
-//! should be, and writes the difference. So it needs no extra code for a restart, a lost signal or
-//! a second replica. A task does not retry: the next round does. If only one process may run a task
-//! at a time, the task holds a lease, and checks it in the transaction that writes.
+//! Start with [`table`], which lists every task. The central tasks are `planner`, which assigns
+//! monitors to agents, `liveness`, which detects offline agents, `correlator`, which decides on
+//! notifications, and `record`, which recalculates verdict history.
 //!
-//! To add a task, write a file with its round, and add a row to [`table`].
+//! Each task is a reconciliation loop, triggered by a signal or a timer. It takes no input,
+//! compares the stored state with the desired state, and writes the difference, so restarts, lost
+//! signals and multiple replicas need no special handling. Failed work is simply picked up by the
+//! next run. A task that must run in only one process at a time holds a lease, and verifies it in
+//! each write transaction.
+//!
+//! To add a task, create a module with a `run_once` function and add an entry to [`table`].
 
 pub mod announcements;
 pub mod capacity;

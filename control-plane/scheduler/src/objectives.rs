@@ -1,5 +1,5 @@
-//! Calculates the state of each objective, and opens and resolves its incident
-//! (`hyperverge_control_core::objective`).
+//! Calculates the state of each SLO and opens or resolves its incident, using
+//! `hyperverge_control_core::objective`.
 
 use crate::table::OBJECTIVES;
 use hyperverge_api_types::{ErrorBudget, ObjectiveState, Timestamp as ApiTimestamp};
@@ -22,13 +22,13 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-/// After reading for this long, a round renews its lease before each objective.
+/// Once loading a batch has taken this long, the lease is renewed before each further SLO.
 const RENEWAL: Duration = Duration::from_secs(3);
-/// Objectives that one transaction writes.
+/// Maximum number of SLOs written per transaction.
 const WRITTEN: usize = 20;
 const KIND: SubjectKind = SubjectKind::Objective;
 
-/// Handles each organisation whose lease this process holds. A failure in one does not stop the others.
+/// Updates the SLOs of each organisation whose lease this process holds, continuing after errors.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let organisations = objectives::organisations(&mut shared.store.read().await?).await?;
     let mut outcome = Ok(());
@@ -40,9 +40,10 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
 
 async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
-    // Ranges leave out their end, but a change of this very millisecond must count.
+    // Add a millisecond so that half-open ranges include changes made at this instant.
     let now = tx.now().await? + TimeDelta::MILLISECOND;
     let all: Vec<StoredObjective> = definitions::find(&mut tx, organisation, None).await?;
+
     for open in incidents::open_platform_incidents(&mut tx, organisation).await? {
         let Some(id) = open.subject_id.parse().ok().filter(|_| open.subject_kind == KIND) else {
             continue;
@@ -54,11 +55,13 @@ async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), Sto
         }
     }
     tx.commit().await?;
+
     let start = |it: &StoredObjective| it.spec.range(now).start.min(now - LOOK_BACK_MS);
     let since = all.iter().map(start).min().unwrap_or(now);
     let known = pasts::known(&mut shared.store.read().await?, organisation, since).await?;
     let recipients =
         channels::recipients(&mut shared.store.read().await?, organisation, now).await?;
+
     for some in all.chunks(WRITTEN) {
         let (mut found, began) = (Vec::new(), clock::monotonic());
         for objective in some {
@@ -71,6 +74,7 @@ async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), Sto
                 read(shared, organisation, &objective.spec, (&known, &recipients), &range).await?,
             );
         }
+
         let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
         for (objective, (past, spared)) in some.iter().zip(&found) {
             let StoredObjective { id, spec, .. } = objective;
@@ -90,7 +94,8 @@ async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), Sto
     Ok(())
 }
 
-/// The past of an objective, and the channels for which it is no news although it is for others.
+/// Loads an SLO's history. Also returns the channels that are exempt from its alert because they
+/// already know about the underlying outages.
 async fn read(
     shared: &Shared,
     organisation: OrganisationId,
@@ -102,6 +107,7 @@ async fn read(
         (spec.selection().members(known, range), Audience::of(spec, recipients));
     let whole =
         past(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
+
     let (mut spared, recent) = (BTreeSet::new(), range.end - LOOK_BACK_MS..range.end);
     let informed = if whole.alerts(spec, range.end) { audience.informed() } else { Vec::new() };
     for (channel, mut alone) in informed {
@@ -112,7 +118,8 @@ async fn read(
     Ok((whole, spared))
 }
 
-/// A transaction that has taken or renewed the lease.
+/// Starts a transaction that acquires or renews the organisation's lease. Returns `None` if another
+/// process holds it.
 async fn leased(shared: &Shared, organisation: OrganisationId) -> Result<Option<Tx>, StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = OBJECTIVES.lease_of(&mut tx, organisation, shared.run).await?;
@@ -143,7 +150,7 @@ fn state(
     }
 }
 
-/// Returns the incident that is open afterwards.
+/// Applies `condition` to the SLO's incident, and returns the incident's ID if it is still open.
 async fn follow(
     tx: &mut Tx,
     organisation: OrganisationId,

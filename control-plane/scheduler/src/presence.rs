@@ -1,11 +1,12 @@
-//! Stores that the API is running, so that it is known when the reports of jobs found nobody.
+//! Records when the API is running, to identify the periods in which heartbeat pings couldn't be
+//! received.
 
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, presence};
 
-/// Stores that this run of the API works now.
+/// Records that this API process is currently running.
 pub async fn round(shared: &Shared, run: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;

@@ -1,4 +1,4 @@
-//! Mails the reports of schedules. After an absence, each period that was missed gets its report.
+//! Emails scheduled reports. After downtime, a report is sent for each missed period.
 
 use crate::limits::{REPORT_MAIL, REPORT_MAIL_BYTES};
 use hyperverge_control_core::ids::ReportScheduleId;
@@ -14,19 +14,22 @@ use hyperverge_control_store::{StoreError, bulk_mails, record};
 use hyperverge_logging::warn;
 use std::ops::Range;
 
-/// How long a mail waits at most for the results of its period, and how often it looks for them, ms.
+/// Maximum time that a report waits for the results of its period to be complete.
 const RECORD_WAIT_MS: TimeDelta = TimeDelta::from_hours(1);
+/// How often a waiting report checks whether its results are complete.
 const RECORD_LOOK_MS: TimeDelta = TimeDelta::from_secs(10);
 
-/// The last report with its schedule, revision and period. The next recipient gets the same one.
+/// The most recently rendered report, keyed by schedule ID, revision and period so that it can be
+/// reused for the next recipient.
 type LastLetter = Option<((ReportScheduleId, i64, Range<Timestamp>), ReportLetter)>;
 
-/// Queues the reports that are due, and makes one attempt for each mail that is due.
+/// Queues the reports that are due, and makes one delivery attempt for each due email.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let (began, mut last) = (shared.store.now().await?, None);
     if !report_mails::any_due(&mut shared.store.read().await?, began).await? {
         return Ok(());
     }
+
     loop {
         let mut tx = shared.store.begin().await?;
         report_mails::queue_due(&mut tx, began).await?;
@@ -34,7 +37,8 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         if bulk_mails::left(&mut tx, budget, now).await? == 0 {
             return tx.commit().await;
         }
-        let until = now + 2 * TimeDelta::from_std(REPORT_MAIL);
+
+        let until = now + 2 * TimeDelta::from_std( REPORT_MAIL);
         let mail = report_mails::claim(&mut tx, began, until).await?;
         let Some(mail) = mail else { return tx.commit().await };
         let may_wait = began - mail.queued_at() < RECORD_WAIT_MS;
@@ -46,6 +50,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         }
         bulk_mails::spend(&mut tx, budget, 1, now).await?;
         tx.commit().await?;
+
         let result = tokio::time::timeout(REPORT_MAIL, attempt(shared, &mail, &mut last)).await;
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
@@ -63,9 +68,8 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
             Ok(Err(error)) => retry(error.to_string()),
             Err(_) => retry("the mail server did not answer in time".to_owned()),
         };
-        if let Err((why, _)) = &sent {
-            warn!(schedule = %mail.schedule_id, why, "a report was not mailed");
-        }
+
+        if let Err((reason, _)) = &sent { warn!(schedule = %mail.schedule_id, why = reason, "a report was not mailed"); }
         report_mails::finish(&mut tx, &mail, sent).await?;
         tx.commit().await?;
     }
@@ -83,6 +87,7 @@ async fn attempt(
     let Some(schedule) = schedule.filter(|it| it.spec.to.contains(&mail.recipient)) else {
         return Ok(AttemptResult::Gone { why: "the recipient was removed".to_owned() });
     };
+
     let key = (schedule.id, schedule.revision, mail.period.clone());
     let letter = match last.take().filter(|(known, _)| *known == key) {
         Some((_, letter)) => letter,
@@ -91,6 +96,7 @@ async fn attempt(
             ReportLetter::new(&reports::build(&shared.store, organisation, &request).await?)
         }
     };
+
     if letter.bytes() > REPORT_MAIL_BYTES {
         let why = "the report is too large for a mail; select fewer monitors".to_owned();
         return Ok(AttemptResult::Rejected { why });

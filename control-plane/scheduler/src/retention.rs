@@ -1,6 +1,7 @@
-//! Deletes what is older than the times in `[retention]`, a little at a time.
+//! Incrementally deletes data that is older than the periods in `[retention]`.
 //!
-//! Small transactions leave room for results between them. What is left waits for the next round.
+//! Transactions are kept small so that ingest can run between them. Any remaining rows are deleted
+//! by the next run.
 
 use crate::table::RETENTION;
 use hyperverge_control_core::ids::ProcessId;
@@ -10,11 +11,12 @@ use hyperverge_control_store::StoreError;
 use hyperverge_control_store::retention::{self, RetentionPeriod};
 
 const CHUNK_ROWS: i64 = 2_000;
-/// Chunks of each table in one round. So at most 100,000 rows of a table are deleted in a minute.
+/// Maximum number of chunks deleted per table in each run, which limits deletion to 100,000 rows
+/// per table per minute.
 const CHUNKS: usize = 50;
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// Runs one round, if this process holds the lease.
+/// Deletes expired rows, if this process holds the lease.
 pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = RETENTION.lease(&mut tx, holder).await?;
@@ -23,6 +25,7 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
     if lease.is_none() {
         return Ok(());
     }
+
     for table in retention::TABLES {
         let days = match table.kept {
             RetentionPeriod::Days(days) => days,
@@ -31,6 +34,7 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
             RetentionPeriod::AsHistory => shared.settings().retention.history_days(),
         };
         let before = now - i64::from(days) * DAY_MS;
+
         for _ in 0..CHUNKS {
             let mut tx = shared.store.begin().await?;
             let deleted = retention::forget(&mut tx, table, before, CHUNK_ROWS).await?;

@@ -1,4 +1,4 @@
-//! Runs a task of the table in [`crate::table`]: its rounds, and the waits between them.
+//! The loop that runs each task in [`crate::table`] and waits between its runs.
 
 use crate::task::{Backlog, OnStop, Pause, Process, Task, TaskError};
 use futures_util::future::BoxFuture;
@@ -8,33 +8,34 @@ use hyperverge_logging::error;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The shortest time between two rounds, however often a task is woken.
+/// Minimum time between two runs, regardless of how often the task is signalled.
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
-/// [`Pause::InLongBacklog`] begins after this much work without an end.
+/// How long a task may work continuously before [`Pause::InLongBacklog`] takes effect.
 const FULL_SPEED: Duration = Duration::from_secs(60);
-/// While results wait, such a task takes its longest pause after this much work.
+/// While ingest is catching up, a throttled task takes its maximum pause once it has worked for
+/// this long.
 const BESIDE_RESULTS: Duration = Duration::from_secs(2);
 
-/// The wait between two rounds.
+/// The delay between two runs of a task.
 #[derive(Debug, PartialEq, Eq)]
 struct Wait {
-    /// This time passes in any case.
+    /// A mandatory delay that signals can't interrupt.
     pause: Duration,
-    /// Then this time passes, unless the task's signal comes.
+    /// An additional delay after `pause`, which ends early if the task is signalled.
     idle: Duration,
 }
 
-/// How a round has ended.
+/// The outcome and duration of a run.
 #[derive(Debug, Clone, Copy)]
 struct Round {
-    /// `None` after a failure.
+    /// The remaining work, or `None` if the run failed.
     backlog: Option<Backlog>,
     took: Duration,
     results_wait: bool,
 }
 
 impl Task {
-    /// Runs a round at once, on every signal and every period, until the process stops.
+    /// Runs the task immediately, and then on every signal or period until the process stops.
     pub fn run(&'static self, process: Process) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut worker = self.work.start(&process);
@@ -47,6 +48,7 @@ impl Task {
                     OnStop::Abandon => process.stop.run_until_cancelled(round).await,
                 };
                 let Some(outcome) = outcome else { break };
+
                 let backlog = self.report(&process, outcome);
                 let took = began.elapsed();
                 let results_wait = self.yields_to_results(backlog)
@@ -61,7 +63,7 @@ impl Task {
         })
     }
 
-    /// Logs a failed round, and returns `None` for it.
+    /// Records a successful run in the metrics, or logs the error and returns `None`.
     fn report(&self, process: &Process, outcome: Result<Backlog, TaskError>) -> Option<Backlog> {
         match &outcome {
             Ok(_) => {
@@ -82,11 +84,13 @@ impl Task {
         matches!((backlog, self.pause), (Some(Backlog::CanWait), Pause::InLongBacklog(_)))
     }
 
-    /// `worked` sums up the rounds since the backlog was last empty.
+    /// Returns the delay before the next run. `busy_time` accumulates the time spent running since
+    /// the backlog was last empty.
     fn wait(&self, Round { backlog, took, results_wait }: Round, worked: &mut Duration) -> Wait {
         let idle = |idle| Wait { pause: Duration::ZERO, idle };
         let Some(backlog) = backlog else { return idle(self.period) };
         *worked = if backlog == Backlog::Empty { Duration::ZERO } else { *worked + took };
+
         match (backlog, self.pause) {
             (Backlog::Empty, Pause::AfterRound(rest)) => idle(rest.after(took).max(self.period)),
             (Backlog::Empty, _) => idle(self.period),
@@ -127,7 +131,7 @@ mod tests {
     use super::*;
     use crate::table::{COMPACTION, OBJECTIVES, RECORD};
 
-    /// The pause and the idle time after a round, in seconds.
+    /// Returns the pause and the idle time that follow a run, in seconds.
     fn wait(task: &Task, backlog: Option<Backlog>, took: u64, worked: &mut Duration) -> (u64, u64) {
         let wait = task
             .wait(Round { backlog, took: Duration::from_secs(took), results_wait: false }, worked);

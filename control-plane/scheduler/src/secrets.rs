@@ -1,4 +1,5 @@
-//! Refreshes named secrets from their managers, and warns of a manager that stays away.
+//! Refreshes named secrets from their secret managers, and opens an incident if a manager stays
+//! unreachable.
 
 use crate::table;
 use crate::task::{Backlog, Outcome, Process, Worker};
@@ -18,7 +19,7 @@ use serde_json::json;
 use std::time::Instant;
 use strum::VariantArray;
 
-/// When this process last refreshed the secrets.
+/// The secret refresh task, which tracks when it last ran in this process.
 #[derive(Debug, Default)]
 pub(crate) struct LastRefresh(Option<Instant>);
 
@@ -34,7 +35,8 @@ impl Worker for LastRefresh {
     }
 }
 
-/// Refreshes every secret, if this process holds the lease. The lease only saves requests.
+/// Refreshes every secret, if this process holds the lease. The lease only avoids duplicate
+/// requests and isn't needed for correctness.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
@@ -47,6 +49,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     }
     let organisations = organisations::ids(&mut tx).await?;
     tx.commit().await?;
+
     let managers = Managers::new(&settings, shared.roots());
     for organisation in organisations {
         let secrets = named_secrets::managed(&mut shared.store.read().await?, organisation).await?;
@@ -70,8 +73,10 @@ fn source(secret: &StoredSecret) -> Option<SecretSource> {
     secret.source.as_ref()?.parse().ok()
 }
 
-/// Stores what a manager answered, unless the secret has changed since it was `read`. Returns why
-/// the value cannot be used.
+/// Stores the value or error returned by a secret manager, unless the secret has changed since
+/// `original` was read.
+///
+/// Returns an error message if the new value can't be used.
 async fn store(
     shared: &Shared,
     organisation: OrganisationId,
@@ -81,11 +86,10 @@ async fn store(
     let mut tx = shared.store.begin().await?;
     let row = SECRETS.lock(&mut tx, organisation, read.id).await?;
     let Some(mut row) = row.filter(|row| row.revision == read.revision) else { return Ok(None) };
+
     let now = tx.now().await?;
     let is_new = value.is_ok_and(|value| row.set_value(&shared.keys, organisation, value, now));
-    if let (Err(why), None) = (value, row.failing_since) {
-        warn!(secret = row.name, why, "the secret cannot be refreshed; its value stays");
-    }
+    if let (Err(reason), None) = (value, row.failing_since) { warn!(secret = row.name, why = reason, "the secret cannot be refreshed; its value stays"); }
     row.failure = value.err().cloned();
     row.failing_since = row.failure.as_ref().and(row.failing_since.or(Some(now)));
     row.refreshed_at = value.ok().map(|_| now).or(row.refreshed_at);
@@ -93,12 +97,14 @@ async fn store(
         row.revise(now);
     }
     SECRETS.update(&mut tx, organisation, &row).await?;
+
     if is_new {
         match renew_owners(&mut tx, &shared.keys, (organisation, row.id), true).await {
             Err(RenewError::Store(error)) => return Err(error),
             Err(unfit) => return Ok(Some(format!("its new value {unfit}"))),
             Ok(()) => {}
         }
+
         let mut changes = Diff::default();
         changes.add_secret_change("value");
         let act = Act {
@@ -111,18 +117,19 @@ async fn store(
         audit::write(&mut tx, &Author::secret_manager(organisation), act).await?;
     }
     tx.commit().await?;
+
     if is_new {
         shared.wake.planner.notify_one();
     }
     Ok(None)
 }
 
-/// Opens or resolves the incident of each manager.
+/// Opens or resolves the incident for each secret manager.
 async fn warn(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let (secrets, now) = (named_secrets::managed(&mut tx, organisation).await?, tx.now().await?);
     for &manager in Manager::VARIANTS {
-        let own = secrets.iter().filter(|it| source(it).is_some_and(|it| it.manager == manager));
+        let own = secrets.iter().filter(|secret| source(secret).is_some_and(|parsed| parsed.manager == manager));
         let refreshed_at = own.clone().filter_map(|it| it.refreshed_at).max();
         let stale = |it: &StoredSecret| {
             Some(StaleSecret {
@@ -132,12 +139,14 @@ async fn warn(shared: &Shared, organisation: OrganisationId) -> Result<(), Store
             })
         };
         let stale: Vec<_> = own.filter_map(stale).collect();
+
         let (kind, id) = (SubjectKind::Secret, <&str>::from(manager).to_owned());
         let (subject, times) =
             (Subject { kind, name: id.clone(), id }, (shared.settings().secrets.refresh_ms(), now));
         let condition = |open: Option<&_>| condition((manager, refreshed_at), &stale, open, times);
         incidents::follow(&mut tx, organisation, &subject, condition, json!({}), now).await?;
     }
+
     tx.commit().await?;
     shared.wake.correlator.notify_one();
     Ok(())

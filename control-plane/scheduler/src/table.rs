@@ -1,4 +1,4 @@
-//! All periodic tasks, with their roles, periods, signals, leases and pauses.
+//! The table of periodic tasks, with the role, period, signal, lease and throttling of each.
 
 use crate::limits::{CONFIRMATION_POLL, KEYS_POLL, STATUS_PAGE_AGE, TRACE_POLL};
 use crate::task::{OnStop, Pause, Process, Rest, Task, Work};
@@ -13,7 +13,8 @@ use hyperverge_control_services::auth::oidc;
 use hyperverge_control_store::{Dialect, statistics};
 use std::time::Duration;
 
-/// Makes a constant for each row, and the list of them all. A row names the columns that differ from [`task`].
+/// Defines a constant for each task, and `ALL`, which lists them. Each entry specifies only the
+/// fields that differ from the defaults in [`task`].
 macro_rules! tasks {
     ($($(#[$doc:meta])* $constant:ident = $name:literal every $period:expr, $work:expr
         $(, $column:ident: $value:expr)*;)+) => {
@@ -22,14 +23,14 @@ macro_rules! tasks {
     };
 }
 
-/// A task whose rounds share nothing.
+/// Wraps an async call as a task that keeps no state between runs.
 macro_rules! rounds {
     (|$process:ident| $round:expr) => {
         Work::Rounds(|$process| Box::pin(async move { Ok($round.await?.into()) }))
     };
 }
 
-/// A task that remembers this type between its rounds.
+/// Creates a stateful task from the default value of a worker type.
 macro_rules! worker {
     ($worker:ty) => {
         Work::Worker(|_| Box::<$worker>::default())
@@ -45,11 +46,11 @@ tasks! {
     JOB_REPORTS = "job_reports" every seconds(5), rounds!(|it| job_reports::round(&it.shared)),
         role: Some(Role::Api), signal: Some(|wake| &wake.job_reports),
         is_needed: |it| it.shared.store.dialect() == Dialect::Sqlite;
-    /// Renders public pages in advance, so that they stay available while the database is not.
+    /// Pre-renders public status pages, so that they remain available during a database outage.
     STATUS_PAGES = "status_pages" every STATUS_PAGE_AGE,
         rounds!(|it| it.shared.status_pages.refresh(&it.shared.store, &it.shared.settings().server)),
         role: Some(Role::Api);
-    /// Asks the sign-in provider about each person once a day.
+    /// Revalidates each user with the SSO provider once a day.
     PROVIDER = "provider" every seconds(60), rounds!(|it| oidc::daily::round(&it.shared, &it.stop)),
         role: Some(Role::Api);
 
@@ -67,8 +68,11 @@ tasks! {
         signal: Some(|wake| &wake.traces);
     LIVENESS = "liveness" every seconds(1), worker!(liveness::Cursor),
         lease_ms: TimeDelta::from_secs(15);
-    /// Notifications become due by time, without a signal. A round that takes longer than the lease
-    /// keeps it by its lock. [`correlator::pause`] has the pause, which extends the lease.
+    /// Decides which notifications to send. Polls frequently, because notifications become due
+    /// without a signal.
+    ///
+    /// A run that outlasts the lease keeps it by holding its row lock. The pause after a slow run
+    /// is implemented in [`correlator::pause`], which also extends the lease.
     CORRELATOR = "correlator" every Duration::from_millis(500), Work::Worker(correlator::worker),
         signal: Some(|wake| &wake.correlator), lease_ms: TimeDelta::from_secs(3);
     FOLLOW_UPS = "follow_ups" every seconds(1), rounds!(|it| correlator::follow_ups::round(&it.shared)),
@@ -76,7 +80,8 @@ tasks! {
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
     LATENCY = "latency" every seconds(4), rounds!(|it| latency::round(&it.shared)),
         lease_ms: TimeDelta::from_secs(30), pause: CATCHING_UP;
-    /// It takes 5 % of a core. Its longest pause is less than the shortest window of a burn rate.
+    /// Updates SLOs, using at most 5% of a CPU core. The maximum pause is shorter than the shortest
+    /// burn rate window.
     OBJECTIVES = "objectives" every seconds(10), rounds!(|it| objectives::round(&it.shared)),
         signal: Some(|wake| &wake.objectives), lease_ms: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
         pause: Pause::AfterRound(Rest { factor: 19, longest: seconds(120) });
@@ -87,30 +92,33 @@ tasks! {
     CHANNELS = "channels" every seconds(30), rounds!(|it| channels::round(&it.shared, it.shared.run)),
         lease_ms: TimeDelta::from_secs(60);
     ANNOUNCEMENTS = "announcements" every seconds(15), rounds!(|it| announcements::round(&it.shared));
-    /// A round only looks whether a refresh is due. `[secrets] refresh` sets that time and the lease.
+    /// Checks whether a secret refresh is due. `[secrets] refresh` determines the actual interval
+    /// and the lease duration.
     SECRETS = "secrets" every seconds(1), worker!(secrets::LastRefresh),
         on_stop: OnStop::Abandon;
     COMPACTION = "compaction" every seconds(10), worker!(compaction::Compactor),
         lease_ms: TimeDelta::from_secs(15);
     RETENTION = "retention" every seconds(60), rounds!(|it| retention::round(&it.shared, it.shared.run)),
         lease_ms: TimeDelta::from_mins(2);
-    /// Keeps PostgreSQL's statistics close to the size of its tables.
+    /// Keeps PostgreSQL's query planner statistics up to date as tables change size.
     STATISTICS = "statistics" every seconds(3), rounds!(|it| statistics::refresh(&it.shared.store)),
         is_needed: |it| it.shared.store.dialect() == Dialect::Postgres;
     UPKEEP = "upkeep" every seconds(60), worker!(upkeep::Progress),
         is_needed: |it| it.has_upkeep;
 }
 
-/// Its longest pause is shorter than the leases of the tasks that have it.
+/// Throttles a task that is working through a backlog. The maximum pause must be shorter than the
+/// task's lease.
 const CATCHING_UP: Pause = Pause::InLongBacklog(Rest { factor: 4, longest: seconds(10) });
 
-/// The tasks that `process` runs for `role`. `None` gives those of every process.
+/// Returns the tasks that `process` runs for `role`. With `None`, returns the tasks that run in
+/// every process.
 pub fn tasks_of(process: &Process, role: Option<Role>) -> impl Iterator<Item = &'static Task> {
     let has_role = role.is_none_or(|role| process.roles.has(role));
     ALL.iter().filter(move |task| has_role && task.role == role && (task.is_needed)(process))
 }
 
-/// A task of the scheduler without signal, lease or pause.
+/// Creates a task with the default options: the scheduler role, and no signal, lease or pause.
 const fn task(name: &'static str, period: Duration, work: Work) -> Task {
     Task {
         name,

@@ -1,4 +1,4 @@
-//! What describes a periodic task: the columns of [`crate::table`].
+//! The types that describe the periodic tasks in [`crate::table`].
 
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
@@ -13,12 +13,12 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-/// The process that runs a task.
+/// The state of the current process that is available to tasks.
 #[derive(Debug, Clone)]
 pub struct Process {
     pub shared: Arc<Shared>,
     pub roles: Roles,
-    /// Whether this build can overwrite the unused bytes of its database.
+    /// Whether this build supports overwriting unused space in the database file.
     pub has_upkeep: bool,
     pub stop: CancellationToken,
 }
@@ -26,15 +26,16 @@ pub struct Process {
 /// A periodic task.
 #[derive(Debug)]
 pub struct Task {
-    /// Its name in logs and metrics, and the name of its lease.
+    /// Identifies the task in logs and metrics, and is also the name of its lease.
     pub name: &'static str,
-    /// The role that runs it. `None` means every process.
+    /// The role that runs the task, or `None` to run it in every process.
     pub(crate) role: Option<Role>,
     pub(crate) is_needed: fn(&Process) -> bool,
     pub(crate) period: Duration,
-    /// Starts a round before the period is over.
+    /// Selects the signal that triggers a run before the period has elapsed.
     pub(crate) signal: Option<fn(&Wake) -> &Notify>,
-    /// How long its lease lasts, and so how long the task rests after a crash. 0 without a fixed lease.
+    /// Duration of the lease, which is also how long failover takes after a crash. Zero if the task
+    /// has no fixed lease.
     pub(crate) lease_ms: TimeDelta,
     pub(crate) pause: Pause,
     pub(crate) on_stop: OnStop,
@@ -42,7 +43,8 @@ pub struct Task {
 }
 
 impl Task {
-    /// Takes or renews the lease for the whole installation. `None` while another process holds it.
+    /// Acquires or renews the task's installation-wide lease. Returns `None` if another process
+    /// holds it.
     pub(crate) async fn lease(
         &self,
         tx: &mut Tx,
@@ -51,7 +53,8 @@ impl Task {
         self.lease_of(tx, OrganisationId::nil(), holder).await
     }
 
-    /// The same for one organisation.
+    /// Acquires or renews the task's lease for one organisation. Returns `None` if another process
+    /// holds it.
     pub(crate) async fn lease_of(
         &self,
         tx: &mut Tx,
@@ -62,17 +65,19 @@ impl Task {
     }
 }
 
-/// How a task leaves time for results and notifications.
+/// How a task is throttled to leave capacity for ingest and notifications.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Pause {
     Never,
-    /// The rest replaces the period if it is longer. A signal ends it.
+    /// After each run, wait for the cooldown or the period, whichever is longer. A signal ends the
+    /// wait early.
     AfterRound(Rest),
-    /// The task rests between the rounds of a long backlog that can wait, and longest while results wait.
+    /// Pause between runs while draining a long, non-urgent backlog. Uses the maximum cooldown
+    /// while ingest is catching up.
     InLongBacklog(Rest),
 }
 
-/// A rest that is `factor` times as long as the last round.
+/// A delay of `factor` times the duration of the last run, capped at `max`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Rest {
     pub(crate) factor: u32,
@@ -85,14 +90,15 @@ impl Rest {
     }
 }
 
-/// What happens to a round that is under way when the process stops.
+/// Whether a run in progress is completed or cancelled when the process stops.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum OnStop {
     Finish,
     Abandon,
 }
 
-/// The work that a round has left. Unless it is empty, the next round does not wait for the period.
+/// The work remaining after a run. If there is any, the next run starts without waiting for the
+/// period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Backlog {
     Empty,
@@ -115,12 +121,12 @@ impl From<bool> for Backlog {
 pub(crate) type TaskError = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type Outcome = Result<Backlog, TaskError>;
 
-/// What a task does.
+/// The implementation of a task.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Work {
-    /// Its rounds share nothing.
+    /// A function that keeps no state between runs.
     Rounds(Round),
-    /// It remembers something between its rounds.
+    /// A constructor for a worker that keeps state between runs.
     Worker(fn(&Process) -> Box<dyn Worker>),
 }
 
@@ -135,17 +141,18 @@ impl Work {
     }
 }
 
-/// A task with what it remembers between rounds.
+/// A task that keeps state between runs.
 #[async_trait]
 pub(crate) trait Worker: Send {
     async fn round(&mut self, process: &Process) -> Outcome;
 
-    /// A pause that the last round has asked for. No signal ends it.
+    /// Returns and clears any extra pause requested by the last run. Signals don't interrupt this
+    /// pause.
     fn take_pause(&mut self) -> Duration {
         Duration::ZERO
     }
 
-    /// Runs once, after the last round.
+    /// Called once at shutdown, after the final run.
     async fn finish(&mut self, _: &Process) {}
 }
 

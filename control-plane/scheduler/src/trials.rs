@@ -1,5 +1,7 @@
-//! Signs the orders for trial checks of monitors that are not saved. A person waits for the
-//! answers, so a signal starts this task at once. The timer finds orders from other processes.
+//! Signs the orders for test runs of unsaved monitors.
+//!
+//! A user is waiting for the results, so a signal triggers this task immediately. The timer picks
+//! up orders created by other processes.
 
 use super::confirmations::{ConfirmationError, signers};
 use crate::limits::TRIAL_ORDERS_SIGNED;
@@ -13,7 +15,7 @@ use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
 use hyperverge_protocol::wire::TrialOrder;
 use prost::Message;
 
-/// Signs waiting orders.
+/// Signs all pending test run orders.
 pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -23,6 +25,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     if orders.is_empty() {
         return Ok(());
     }
+
     let mut tx = shared.store.begin().await?;
     for order in &orders {
         let envelope = sign(order, &signers[&order.agent_id])?;

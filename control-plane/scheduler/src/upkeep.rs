@@ -1,8 +1,9 @@
-//! Removes what deleted rows left in a SQLite file, once after an upgrade.
+//! Scrubs the remains of deleted rows from a SQLite file, once after an upgrade.
 //!
-//! Version 0.1.0 stored credentials in plain text. [`begin`] runs before the API answers, so a
-//! small database is clean from then on. A large one takes minutes, in the background. Processes
-//! that share a file may do the same work twice, which does no harm.
+//! This is needed because version 0.1.0 stored credentials in plain text. [`scrub_at_startup`] runs
+//! before the API starts serving, which is enough to clean a small database. A large database takes
+//! minutes and is finished in the background. Processes that share a file may harmlessly duplicate
+//! the work.
 
 use crate::task::{Backlog, Outcome, Process, Worker};
 use async_trait::async_trait;
@@ -11,26 +12,27 @@ use hyperverge_control_store::{Overwritten, Store};
 use hyperverge_logging::info;
 use std::time::Duration;
 
-/// How long a start waits for this.
+/// Maximum time that scrubbing may delay startup.
 const BEGIN: Duration = Duration::from_secs(3);
-/// The longest piece of work between two checks of the stop signal.
+/// Maximum time spent scrubbing between checks for shutdown.
 const PIECE: Duration = Duration::from_millis(500);
 
-/// Works for a few seconds at most. The task does the rest, and repeats what fails.
+/// Scrubs the database for up to a few seconds. The background task finishes the job and retries
+/// after errors.
 pub async fn begin(store: &Store) {
     let began = clock::monotonic();
     while began.elapsed() < BEGIN {
         match store.overwrite_unused(PIECE).await {
             Ok(done) if done.is_done => return,
             Ok(_) => {}
-            // The background task tries again, and logs the error.
+            // Ignore the error, because the background task will retry and log it.
             Err(_) => break,
         }
     }
     info!("removing what deleted rows left in the database file, in the background");
 }
 
-/// The pages of all rounds so far.
+/// The scrubbing task, with the total page counts from its runs so far.
 #[derive(Debug, Default)]
 pub(crate) struct Progress(Overwritten);
 

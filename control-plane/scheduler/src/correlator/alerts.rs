@@ -1,4 +1,4 @@
-//! Compares alerts, and writes the result.
+//! Reconciles the desired alerts with the alerts already sent, and stores the changes.
 
 use super::apply;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
@@ -10,7 +10,7 @@ use hyperverge_control_store::{StoreError, Tx, alerts, groups, incidents, states
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What to compare.
+/// The incidents whose alerts should be reconciled, with context for their messages.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Request<'a> {
     pub(super) incidents: Vec<IncidentId>,
@@ -20,18 +20,19 @@ pub(super) struct Request<'a> {
     pub(super) public_url: &'a str,
 }
 
-/// The result of a comparison, with what it has read.
+/// Planned alert changes, together with the state that they were based on.
 #[derive(Debug)]
 pub(super) struct Compared {
     changes: AlertChanges,
-    /// The marks that it answers.
+    /// The reconciliation marks to delete when the plan is applied.
     marks: Vec<StoredMark>,
-    /// The newest event of each incident whose alerts change.
+    /// The latest event number of each affected incident, used to detect concurrent changes.
     last_events: BTreeMap<IncidentId, i64>,
     monitors: Vec<MonitorId>,
 }
 
-/// Compares the alerts of the incidents, and of all others that share a group or an alert with them.
+/// Plans alert changes for the requested incidents and any incidents that share a group or an alert
+/// with them.
 pub(super) async fn read(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -41,10 +42,12 @@ pub(super) async fn read(
     let (mut snapshot, marks, recipients) =
         load_alerts(tx, organisation_id, request.incidents, now..now).await?;
     let since = snapshot.announced_since.into_iter().chain(request.announced_since);
-    (snapshot.announced_since, snapshot.evidence) = (since.min(), request.evidence);
+    snapshot.announced_since = since.min(); snapshot.evidence = request.evidence;
+
     let incidents = snapshot.paging.incidents.values();
     let known: BTreeMap<IncidentId, _> =
         incidents.map(|it| (it.id, (it.last_event, it.monitor_id()))).collect();
+
     let changes = compare(snapshot, &recipients, request.public_url, now);
     let leads = changes.held.iter().map(|row| row.key.lead);
     let changed: BTreeSet<IncidentId> =
@@ -59,13 +62,15 @@ pub(super) async fn read(
 }
 
 impl Compared {
-    /// The incidents that need no other comparison in this round.
+    /// Returns the incidents that this plan covers, which need no further reconciliation in this
+    /// round.
     pub(super) fn answered(&self) -> BTreeSet<IncidentId> {
         let marked = self.marks.iter().map(|(_, mark)| mark.incident_id);
         marked.chain(self.changes.announced.keys().copied()).collect()
     }
 
-    /// Locks the monitors whose incidents get events, as ingest does before it locks these.
+    /// Locks the monitors whose incidents will get new events. This matches ingest, which locks
+    /// monitors before incidents.
     pub(super) async fn lock_monitors(
         &self,
         tx: &mut Tx,
@@ -74,8 +79,10 @@ impl Compared {
         states::lock(tx, organisation_id, self.monitors.clone()).await.map(drop)
     }
 
-    /// Writes the changes, and returns how many deliveries they have. `None`: an incident has changed since it
-    /// was read, and nothing is written. That incident stays locked.
+    /// Applies the plan and returns the number of deliveries enqueued.
+    ///
+    /// Returns `None` without writing anything if an incident has changed since it was read. That
+    /// incident remains locked.
     pub(super) async fn write(
         self,
         tx: &mut Tx,
@@ -89,6 +96,7 @@ impl Compared {
         {
             return Ok(None);
         }
+
         incidents::announce(tx, organisation_id, &changes.announced).await?;
         incidents::regrade(tx, organisation_id, &changes.regrades, now).await?;
         incidents::keep_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
@@ -96,6 +104,7 @@ impl Compared {
         alerts::put(tx, organisation_id, &changes.held).await?;
         groups::note(tx, organisation_id, &changes.notes, now).await?;
         groups::update(tx, organisation_id, changes.groups.iter().collect()).await?;
+
         marks::delete(tx, organisation_id, &marks).await?;
         let due = changes.due.into_iter().map(|(incident_id, due_at)| Mark {
             incident_id,
@@ -103,18 +112,20 @@ impl Compared {
             announced_since: None,
         });
         marks::insert(tx, organisation_id, &Vec::from_iter(due)).await?;
+
         apply::deliver(tx, organisation_id, changes.messages, now).await.map(Some)
     }
 }
 
-/// Compares and writes within `tx`. Returns how many deliveries it stored.
+/// Plans and applies alert changes within `tx`. Returns the number of deliveries enqueued.
 pub(super) async fn settle(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     request: Request<'_>,
     now: Timestamp,
 ) -> Result<u64, StoreError> {
-    // Each try locks more of what others can change.
+    // Each failed attempt locks more of the incidents that could change concurrently, so the loop
+    // terminates.
     loop {
         let compared = read(tx, organisation_id, request.clone(), now).await?;
         if let Some(delivered) = compared.write(tx, organisation_id, now).await? {

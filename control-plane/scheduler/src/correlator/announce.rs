@@ -1,4 +1,4 @@
-//! Announces the incidents whose intents are due, and compares their alerts.
+//! Announces incidents whose notification intents are due, and reconciles their alerts.
 
 use super::alerts::{self, Request};
 use super::fleet::LazyFleet;
@@ -13,10 +13,10 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, channels, groups};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a transaction has written, and how many deliveries it stored.
+/// The changes written by a transaction, and the number of deliveries it enqueued.
 pub(super) type Written = (PagingChanges, u64);
 
-/// The decisions of a round about the intents that wait.
+/// One correlator round's plan for the pending notification intents.
 pub(super) struct Round<'a> {
     organisation_id: OrganisationId,
     public_url: &'a str,
@@ -28,7 +28,7 @@ pub(super) struct Round<'a> {
 }
 
 impl<'a> Round<'a> {
-    /// Reads and plans, and locks nothing.
+    /// Loads a snapshot and builds the plan, without taking any locks.
     pub(super) async fn read(
         tx: &mut Tx,
         organisation_id: OrganisationId,
@@ -45,7 +45,8 @@ impl<'a> Round<'a> {
         Ok(Self { organisation_id, public_url, now, snapshot, input, plan, later })
     }
 
-    /// Writes all but the later parts. Plans again, with the incidents that have changed meanwhile.
+    /// Writes everything except the deferred parts, replanning if any incidents have changed since
+    /// the snapshot.
     pub(super) async fn write_first(&mut self, tx: &mut Tx) -> Result<Written, StoreError> {
         let Self { organisation_id, now, .. } = *self;
         let is_wanted = |id: &IncidentId| !self.later.left_out.contains(id);
@@ -55,12 +56,14 @@ impl<'a> Round<'a> {
         } else if self.later.left_out.is_empty() {
             return write(tx, self, &self.input, self.plan.clone()).await;
         }
+
         let population = self.input.population.clone();
         let (input, plan) = self.later.first(Input { population, ..self.snapshot.input(now) }, now);
         write(tx, self, &input, plan).await
     }
 
-    /// Writes one later part. An incident that has changed meanwhile is left to the next round.
+    /// Writes one deferred part. Incidents that have changed since the snapshot are left for the
+    /// next round.
     pub(super) async fn write_later(
         &self,
         tx: &mut Tx,
@@ -84,6 +87,7 @@ async fn write(
     if plan.is_empty() {
         return Ok(Written::default());
     }
+
     let mut former = BTreeMap::new();
     if !plan.forms.is_empty() {
         let led = groups::all_led_by(
@@ -94,10 +98,12 @@ async fn write(
         .await?;
         former.extend(led.iter().map(|group| ((group.lead_incident_id, group.quiet), group.id)));
     }
+
     let recipients = &channels::recipients(tx, organisation_id, now).await?;
     let around = Surroundings { recipients, former, with_evidence: true };
     let mut changes = decide(&round.snapshot, input, plan, around, &mut clock::new_id, now);
     apply::apply(tx, organisation_id, &changes, now).await?;
+
     let incidents = large_groups::mark(tx, organisation_id, &changes, now).await?;
     if incidents.is_empty() {
         return Ok((changes, 0));

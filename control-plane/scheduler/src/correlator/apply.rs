@@ -1,4 +1,4 @@
-//! Writes announcements, and the deliveries of messages.
+//! Stores announcements and enqueues deliveries for their messages.
 
 use super::routers::Routers;
 use hyperverge_control_base::clock;
@@ -21,12 +21,14 @@ pub(super) async fn apply(
     for group in changes.formed.values() {
         groups::insert(tx, organisation_id, group).await?;
     }
+
     let mut members: BTreeMap<IncidentId, Option<GroupId>> =
         changes.leaves.iter().map(|id| (*id, None)).collect();
     for entered in &changes.memberships {
         members.extend(entered.incidents.iter().map(|id| (*id, Some(entered.group))));
     }
     groups::set_members(tx, organisation_id, members).await?;
+
     incidents::announce(tx, organisation_id, &changes.announced).await?;
     groups::update(tx, organisation_id, changes.groups.values().collect()).await?;
     if !changes.postponed.is_empty() {
@@ -39,7 +41,7 @@ pub(super) async fn apply(
     intents::settle(tx, organisation_id, &changes.settled, now).await.map(drop)
 }
 
-/// Stores one delivery for each recipient of each message. Returns how many.
+/// Enqueues a delivery for each recipient of each message, and returns the number enqueued.
 pub(super) async fn deliver(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -49,6 +51,7 @@ pub(super) async fn deliver(
     if messages.is_empty() {
         return Ok(0);
     }
+
     let channels = channels::all(tx, organisation_id).await?;
     let channels: BTreeMap<ChannelId, (Vec<String>, Channel)> = channels
         .into_iter()
@@ -56,6 +59,7 @@ pub(super) async fn deliver(
         .collect();
     let routers = Routers::load(tx, organisation_id, &messages, now).await?;
     messages.iter_mut().for_each(|message| routers.name_in(&mut message.notice));
+
     let (mut to_people, mut to_programs) = (Vec::new(), Vec::new());
     for AlertMessage { channel_id, notice, .. } in &messages {
         let Some((recipients, channel)) = channels.get(channel_id) else { continue };
@@ -69,10 +73,11 @@ pub(super) async fn deliver(
             now,
         }));
     }
+
     Ok(deliveries::insert_all(tx, &to_programs).await? + paced(tx, &to_people, &messages).await?)
 }
 
-/// Stores the deliveries to people, who get a summary instead of many.
+/// Enqueues deliveries to human recipients, who receive a digest instead of a flood of messages.
 async fn paced(
     tx: &mut Tx,
     new: &[NewDelivery<'_>],
@@ -82,15 +87,17 @@ async fn paced(
     let mut counts: BTreeMap<ChannelId, (usize, usize)> = BTreeMap::new();
     for message in messages {
         let (all, minor) = counts.entry(message.channel_id).or_default();
-        (*all, *minor) = (*all + 1, *minor + usize::from(is_minor(&message.notice)));
+        *all += 1; *minor += usize::from(is_minor(&message.notice));
     }
+
     let mut delivered = 0;
     for delivery in new {
         if deliveries::insert(tx, delivery).await? {
             delivered += 1;
             let (all, minor) = counts.get(&delivery.channel_id).copied().unwrap_or_default();
             let is_step = delivery.notice.follow_up.as_ref().is_some_and(|it| it.step.is_some());
-            // A step of an escalation is due now, and needs its own link to acknowledge.
+            // Escalation steps bypass the digest unless there are too many messages, because each
+            // is due now and needs its own acknowledgement link.
             if !is_step || all > AT_ONCE {
                 deliveries::pace(tx, delivery, if is_minor(delivery.notice) { minor } else { 1 })
                     .await?;

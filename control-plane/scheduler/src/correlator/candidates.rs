@@ -1,7 +1,7 @@
-//! Chooses the incidents that a round reads.
+//! Selects the incidents that a correlator round loads.
 //!
-//! In a large outage, most incidents are in a group or wait for a parent. They change
-//! no decision about the others, so a round reads only some of them.
+//! In a large outage, most incidents are already grouped or are waiting for a parent monitor. These
+//! don't affect decisions about other incidents, so only some of them are loaded.
 
 use crate::limits::{
     CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS, CORRELATED_MINOR_INTENTS,
@@ -14,7 +14,7 @@ use hyperverge_control_store::intents::{self, IntentLimits, Waiting};
 use hyperverge_control_store::{StoreError, Tx, groups, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The pending notifications that matter at `now`.
+/// Loads the pending notification intents that are relevant at `now`.
 pub(super) async fn intents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -24,13 +24,15 @@ pub(super) async fn intents(
     if (next.len() as i64) < CORRELATED_BYSTANDERS {
         return Ok(next);
     }
-    // A group must not end while the end of a member waits.
+
+    // A group must not close while a member's resolution is still pending, so load those intents if
+    // any group could close.
     let may_end = !groups::over(tx, organisation_id, 1).await?.is_empty();
     let limits = IntentLimits { urgent: CORRELATED_INTENTS, others: CORRELATED_MINOR_INTENTS };
     intents::pressing(tx, organisation_id, may_end, now, limits).await
 }
 
-/// The incidents that wait, and the open ones that may influence their notifications.
+/// Loads the `pending` incidents, plus the open incidents that could affect their notifications.
 pub(super) async fn incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -40,6 +42,7 @@ pub(super) async fn incidents(
     let recent = now - RECENT_WARNING_MS;
     let mut found =
         incidents::open_and_failing(tx, organisation_id, recent, CORRELATED_BYSTANDERS).await?;
+
     let mut more = waiting.clone();
     if found.len() as i64 == CORRELATED_BYSTANDERS {
         more.extend(
@@ -49,11 +52,13 @@ pub(super) async fn incidents(
     for known in &found {
         more.remove(&known.id);
     }
+
     found.extend(incidents::these(tx, organisation_id, more.into_iter().collect()).await?);
     Ok(found)
 }
 
-/// The outages of what these monitors depend on, unless that is one of them.
+/// Loads the outages of the monitors' dependencies, skipping dependencies that are already in
+/// `loaded`.
 pub(super) async fn of_parents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -64,6 +69,7 @@ pub(super) async fn of_parents(
     if names.is_empty() {
         return Ok(Vec::new());
     }
+
     let ids = monitors::ids_of(tx, organisation_id, names.into_iter().collect()).await?;
     let missing: Vec<MonitorId> = ids.into_values().filter(|id| !known.contains_key(id)).collect();
     incidents::outages_of(tx, organisation_id, &missing).await

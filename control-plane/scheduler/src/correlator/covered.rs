@@ -1,12 +1,13 @@
-//! Finds outages that lay within a silence or a maintenance window. Their results may arrive after
-//! it has ended.
+//! Finds outages that fell entirely within a silence or maintenance window. Their results may
+//! arrive after the window has ended.
 
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_store::{StoreError, Tx, suppressions};
 use std::collections::BTreeSet;
 
-/// Those of the `waiting` incidents that are over, notified nobody, and were covered all the time.
+/// Returns the `pending` incidents that resolved without notifying anyone and were suppressed for
+/// their whole duration.
 pub(super) async fn covered(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -20,6 +21,7 @@ pub(super) async fn covered(
     let Some(all) = spans.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(BTreeSet::new());
     };
+
     let monitors: BTreeSet<MonitorId> = over.iter().map(|(_, monitor_id, _)| *monitor_id).collect();
     let monitors = monitors.into_iter().collect();
     let times = suppressions::covering(tx, organisation_id, monitors, &all).await?;

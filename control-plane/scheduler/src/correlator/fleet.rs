@@ -1,7 +1,7 @@
-//! Reads what the agents of an organisation see, once in a round.
+//! Loads a snapshot of what an organisation's agents observe, once per correlator round.
 //!
-//! Of a large organisation it reads a sample. That estimates how many monitors are healthy, and
-//! shows whether a comparison of all monitors is worth its time.
+//! For large organisations, only a sample of the monitors is loaded. The sample is enough to
+//! estimate how many monitors are healthy, and to decide whether a full trust check is worthwhile.
 
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -9,18 +9,18 @@ use hyperverge_control_core::vantage::FleetSnapshot;
 use hyperverge_control_store::samples::{self, Sample};
 use hyperverge_control_store::{StoreError, Tx, assignments, monitors, sightings};
 
-/// A sample, and what agents see of at least its monitors.
+/// A sample of monitors, with a fleet snapshot that covers at least those monitors.
 pub(super) struct SampledFleet {
     pub(super) sample: Sample,
     pub(super) fleet: FleetSnapshot,
 }
 
-/// Reads the fleet when it is first needed.
+/// A fleet snapshot that is loaded on first use.
 #[derive(Default)]
 pub(super) struct LazyFleet(Option<SampledFleet>);
 
 impl LazyFleet {
-    /// Whether it has read only some of the monitors.
+    /// Returns `true` if the loaded snapshot covers only a sample of the monitors.
     pub(super) fn is_sample(&self) -> bool {
         self.0.as_ref().is_some_and(|seen| seen.sample.weight > 1)
     }
@@ -34,6 +34,7 @@ impl LazyFleet {
         if let Some(known) = self.0.take() {
             return Ok(self.0.insert(known));
         }
+
         let sample = samples::draw(tx, organisation_id, now).await?;
         let mut ids = sample.ids.clone();
         if sample.weight > 1 {
@@ -44,7 +45,7 @@ impl LazyFleet {
     }
 }
 
-/// The regions, and these monitors with their states.
+/// Loads all regions, and the given monitors with their states.
 pub(super) async fn read(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,8 +1,10 @@
-//! Compares the alerts that are marked: after an edit, or because a reminder or a step is due.
+//! Reconciles the alerts of incidents that were marked after an edit, or because a reminder or
+//! escalation step is due.
 //!
-//! It usually takes no lease, so a step of an escalation does not wait for that of a killed process. It decides
-//! without a lock, and then writes only if the incidents have no newer event. Only in a huge outage does
-//! one replica work alone, because each would read all of its incidents.
+//! This task normally runs without a lease, so that escalations don't wait for a crashed process's
+//! lease to expire. It plans without locks, and writes only if the incidents have no newer events.
+//! A lease is taken only in a very large outage, where every replica would otherwise load all the
+//! incidents.
 
 use super::alerts::{self, Request};
 use super::large_groups;
@@ -14,7 +16,8 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, groups, states};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Handles every organisation. A failure in one does not stop the others.
+/// Processes the due marks of every organisation, continuing if reconciliation fails for one of
+/// them.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let mut due = marked(shared).await?;
     let all = due.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
@@ -27,6 +30,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     if !all.is_empty() {
         due = marked(shared).await?;
     }
+
     let mut failed = Ok(());
     for (organisation_id, mut incidents) in due {
         incidents.remove(&IncidentId::nil());
@@ -42,7 +46,8 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     failed
 }
 
-/// The size of each incident's group, unless there is nothing to divide.
+/// Returns the size of each incident's group, or an empty map if there are too few incidents to
+/// split into batches.
 async fn members(
     shared: &Shared,
     organisation_id: OrganisationId,
@@ -61,6 +66,7 @@ async fn has_turn(shared: &Shared, organisation_id: OrganisationId) -> Result<bo
         return Ok(true);
     }
     drop(tx);
+
     let mut tx = shared.store.begin().await?;
     let lease = FOLLOW_UPS.lease_of(&mut tx, organisation_id, shared.run).await?;
     tx.commit().await?;
@@ -78,7 +84,7 @@ async fn marked(
     Ok(due)
 }
 
-/// Returns the incidents whose marks it has answered.
+/// Reconciles the alerts for a batch of incidents, and returns the incidents that were handled.
 async fn settle(
     shared: &Shared,
     organisation_id: OrganisationId,
@@ -87,10 +93,12 @@ async fn settle(
     let settings = shared.settings();
     let request =
         Request { incidents, public_url: &settings.server.public_url, ..Request::default() };
+
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let compared = alerts::read(&mut tx, organisation_id, request.clone(), now).await?;
     drop(tx);
+
     let (answered, mut tx) = (compared.answered(), shared.store.begin().await?);
     compared.lock_monitors(&mut tx, organisation_id).await?;
     let delivered = match compared.write(&mut tx, organisation_id, now).await? {
@@ -101,6 +109,7 @@ async fn settle(
         }
     };
     tx.commit().await?;
+
     if delivered > 0 {
         shared.wake.delivery.notify_one();
     }

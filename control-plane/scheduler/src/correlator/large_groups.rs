@@ -1,4 +1,5 @@
-//! Limits how many members of groups one transaction compares, because a comparison reads a whole group.
+//! Limits the number of group members reconciled per transaction, since reconciling an incident
+//! loads its whole group.
 
 use crate::limits::{COMPARED_MEMBERS, FOLLOWED_MEMBERS, MARKS_AT_ONCE};
 use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
@@ -8,8 +9,8 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, Tx, groups};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Leaves large groups, and many small ones, to the task `follow_ups`, which holds no lock while it reads.
-/// Returns the other incidents.
+/// Defers large groups, and small groups beyond the limit, to the `follow_ups` task, which reads
+/// without holding locks. Returns the incidents to reconcile now.
 pub(super) async fn mark(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -21,34 +22,30 @@ pub(super) async fn mark(
         true => BTreeMap::new(),
         false => groups::sizes(tx, organisation_id, ids).await?,
     };
+
     let (mut large, mut others, mut compared) = (Vec::new(), Vec::new(), 0);
     for (group, incidents) in &changes.compared {
         let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
-        // The first message of a small group does not wait for the other groups.
+        // New groups are sized on their own, so that other groups don't delay a small group's first
+        // notification.
         let is_new = group.is_none_or(|id| changes.formed.values().any(|formed| formed.id == id));
         let together = if is_new { members } else { compared + members };
-        match incidents.first().filter(|_| together > COMPARED_MEMBERS) {
-            Some(id) => large.push(Mark {
-                incident_id: *id,
-                due_at: Timestamp::UNIX_EPOCH,
-                announced_since: Some(now),
-            }),
-            None => {
+        if together > COMPARED_MEMBERS && let Some(id) = incidents.first()
+                large.push(Mark { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });, else {
                 compared += if is_new { 0 } else { members };
                 others.extend(incidents);
             }
-        }
     }
+
     marks::insert(tx, organisation_id, &large).await?;
     Ok(others)
 }
 
-/// Removes the incidents of the next transaction of `follow_ups` from `marked`: at least one.
-/// `members` has the sizes of their groups.
-pub(super) fn take_some(
-    marked: &mut BTreeSet<IncidentId>,
-    members: &BTreeMap<IncidentId, u32>,
-) -> Vec<IncidentId> {
+/// Removes the incidents for the next `follow_ups` transaction from `marked`, always taking at
+/// least one.
+///
+/// `group_sizes` maps each incident to the size of its group.
+pub(super) fn take_some(marked: &mut BTreeSet<IncidentId>, members: &BTreeMap<IncidentId, u32>) -> Vec<IncidentId> {
     let (mut taken, mut together) = (Vec::new(), 0);
     while taken.len() < MARKS_AT_ONCE
         && together < FOLLOWED_MEMBERS

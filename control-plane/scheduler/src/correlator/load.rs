@@ -1,4 +1,4 @@
-//! Reads the pending notifications and the failing monitors: the snapshot for a plan.
+//! Loads the pending notifications and failing monitors into a snapshot for planning.
 
 use super::covered::covered;
 use super::fleet::LazyFleet;
@@ -22,10 +22,10 @@ use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How old a result may be whose address or certificate is used, ms.
+/// Maximum age of a result whose IP address or certificate is used for grouping.
 pub(super) const RESULTS_MS: TimeDelta = TimeDelta::from_mins(15);
 
-/// Reads the snapshot, and locks nothing.
+/// Loads the snapshot without taking any locks.
 pub(super) async fn load(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -37,15 +37,18 @@ pub(super) async fn load(
     let all = candidates::incidents(tx, organisation_id, &waits, now).await?;
     let mut incidents: BTreeMap<IncidentId, Incident> =
         all.into_iter().map(|one| (one.id, one)).collect();
+
     let groups = open_groups(tx, organisation_id, &incidents).await?;
     let leads = groups.values().map(|(group, _)| group.lead_incident_id);
     let leads = leads.filter(|lead| !incidents.contains_key(lead)).collect();
     let leads = incidents::these(tx, organisation_id, leads).await?;
     incidents.extend(leads.into_iter().map(|one| (one.id, one)));
+
     let speaking = incidents.values().filter(|one| waits.contains(&one.id));
     let speaking: Vec<MonitorId> = speaking.filter_map(Incident::monitor_id).collect();
     let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
     let mut monitors = monitors.await?;
+
     loop {
         let parents = candidates::of_parents(tx, organisation_id, &monitors).await?.into_iter();
         let parents = parents.filter(|one| !incidents.contains_key(&one.id));
@@ -56,6 +59,7 @@ pub(super) async fn load(
         monitors.extend(self::monitors(tx, organisation_id, &parents, (&[], false), now).await?);
         incidents.extend(parents);
     }
+
     let named = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
     let named = named.collect();
     let receptions = receptions(tx, organisation_id, &incidents, &named).await?;
@@ -79,7 +83,7 @@ pub(super) async fn load(
     })
 }
 
-/// What became of the alerts of the outages of these monitors.
+/// Returns the delivery state of the outage alerts for the named monitors, keyed by incident ID.
 async fn receptions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -90,9 +94,10 @@ async fn receptions(
     let outages: Vec<&Incident> = outages.collect();
     let found =
         alerts::receptions(tx, organisation_id, outages.iter().map(|it| it.id).collect()).await?;
+
     let best = |incident: &&Incident| {
         let best = found.get(&incident.id).and_then(|channels| channels.values().max());
-        // The comparison of a large group may still be to come.
+        // A grouped incident may have no alerts yet, because large groups are reconciled later.
         let none = if incident.group_id.is_some() { Reception::Pending } else { Reception::Failed };
         (incident.id, best.copied().unwrap_or(none))
     };
@@ -111,8 +116,8 @@ pub(super) fn waiting_intent(
     WaitingIntent { incident_id: intent.incident_id, waiting, suppression_reason }
 }
 
-/// The open groups that matter: those of `incidents`, the newest ones, which others may join, and
-/// those whose incidents are all resolved.
+/// Loads the relevant open groups: groups that contain `incidents`, recent groups that other
+/// incidents may join, and groups whose incidents have all resolved.
 async fn open_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -126,11 +131,13 @@ async fn open_groups(
         let named = groups::some(tx, organisation_id, named.into_iter().collect()).await?;
         all.extend(named.into_iter().filter(|group| group.resolved_at.is_none()));
     }
+
     let groups: BTreeMap<GroupId, StoredGroup> =
         all.into_iter().map(|group| (group.id, group)).collect();
     if groups.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let sizes = groups::sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
     let known = groups.into_iter().map(|(id, group)| {
         let size = sizes.get(&id).copied().unwrap_or_default();
@@ -140,7 +147,8 @@ async fn open_groups(
     Ok(known.collect())
 }
 
-/// The monitors of these incidents. If something waits, they have what groups are formed by.
+/// Loads the incidents' monitors. If any notification is pending, also loads the IP addresses and
+/// certificates used for grouping.
 pub(super) async fn monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -161,7 +169,7 @@ pub(super) async fn monitors(
     Ok(found)
 }
 
-/// The fingerprints of certificates, for failures that are about a certificate.
+/// Loads the certificate fingerprint for each monitor with a certificate-related failure.
 async fn fingerprints(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -173,6 +181,7 @@ async fn fingerprints(
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let details = sightings::details(tx, organisation_id, ids, since_us).await?;
     let fingerprint = |(monitor_id, bytes): (MonitorId, Vec<u8>)| {
         let tls = wire::Details::decode(bytes.as_slice()).ok()?.tls?;
@@ -181,7 +190,7 @@ async fn fingerprints(
     Ok(details.into_iter().filter_map(fingerprint).collect())
 }
 
-/// The state of the monitors with these names, which others depend on.
+/// Loads the state of the named parent monitors, which other monitors depend on.
 async fn parents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -191,6 +200,7 @@ async fn parents(
     if named.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let by_name = monitors::ids_of(tx, organisation_id, named.into_iter().collect()).await?;
     let ids: Vec<MonitorId> = by_name.values().copied().collect();
     let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
@@ -199,6 +209,7 @@ async fn parents(
     let seen: BTreeMap<MonitorId, Option<Timestamp>> =
         watched.iter().map(|it| (it.monitor_id, it.seen_healthy_at(now))).collect();
     let downs = incidents::downs(tx, organisation_id, ids).await?;
+
     let facts = by_name.into_iter().filter_map(|(name, id)| {
         let state = states.get(&id)?;
         let facts = ParentFacts {

@@ -1,4 +1,5 @@
-//! Locks what a decision writes, after its snapshot is read. So results do not wait for the reading.
+//! Takes the locks for a plan after its snapshot has been read, so that ingest isn't blocked during
+//! the read.
 
 use super::covered::covered;
 use super::load::{monitors, waiting_intent};
@@ -9,15 +10,18 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, incidents, intents, states};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The incidents that have changed since they were read, and their present intents.
+/// Incidents that have changed since the snapshot was read, with their current intents.
 #[derive(Debug, Default)]
 pub(super) struct Changed {
     pub(super) incidents: BTreeSet<IncidentId>,
     intents: Vec<WaitingIntent>,
 }
 
-/// Locks the monitors of the waiting incidents that are `wanted`, and of the leads of their groups,
-/// because messages add events to the leads.
+/// Locks the monitors of the pending incidents selected by `is_included`, and detects changes since
+/// the snapshot.
+///
+/// The monitors of their groups' lead incidents are also locked, because notifications add events
+/// to the leads.
 pub(super) async fn lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -34,12 +38,14 @@ pub(super) async fn lock(
         return Ok(Changed::default());
     }
     states::lock(tx, organisation_id, locked.into_iter().collect()).await?;
+
     let waiting = waiting.filter(|it| it.monitor_id().is_some());
     let ids: Vec<IncidentId> = waiting.clone().map(|it| it.id).collect();
     let versions = incidents::versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::waiting_of(tx, organisation_id, ids).await?;
     let mut intents: Vec<WaitingIntent> = intents.into_iter().map(waiting_intent).collect();
     let present = by_incident(intents.iter());
+
     let has_changed = |it: &&Incident| {
         versions.get(&it.id) != Some(&(it.last_event, it.started_at, it.recovered_at))
             || present.get(&it.id) != read.get(&it.id)
@@ -49,7 +55,7 @@ pub(super) async fn lock(
     Ok(Changed { incidents, intents })
 }
 
-/// Reads the changed incidents again.
+/// Reloads the changed incidents into the snapshot.
 pub(super) async fn renew(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -61,6 +67,7 @@ pub(super) async fn renew(
     snapshot.intents.extend(intents);
     snapshot.incidents.retain(|id, _| !ids.contains(id));
     snapshot.covered.retain(|id| !ids.contains(id));
+
     let found = incidents::these(tx, organisation_id, ids.into_iter().collect()).await?;
     snapshot.covered.extend(covered(tx, organisation_id, &Vec::from_iter(&found)).await?);
     let speaking: Vec<MonitorId> = found.iter().filter_map(Incident::monitor_id).collect();
@@ -70,7 +77,7 @@ pub(super) async fn renew(
     Ok(())
 }
 
-/// The event and the time of each intent.
+/// Returns the event number and due time of each intent, grouped by incident ID.
 fn by_incident<'a>(
     intents: impl Iterator<Item = &'a WaitingIntent>,
 ) -> BTreeMap<IncidentId, BTreeSet<(i64, Timestamp)>> {

@@ -1,16 +1,20 @@
-//! Steps 5 to 7 for a whole organisation: which agents to trust, and whom to notify of what.
+//! Decides which of an organisation's agents to trust and which notifications to send (steps 5 to 7
+//! in `ARCHITECTURE.md`).
 //!
-//! One correlator at a time holds the lease of an organisation. A round has three steps, in one
-//! transaction. In a large outage, each of the plan's `LaterParts` repeats the last two in its own.
+//! Only the correlator that holds an organisation's lease processes it. Each round runs three steps
+//! in one transaction:
 //!
-//! 1. `trust.rs` finds agents that fail what others see healthy. Their monitors are evaluated again
-//!    before anybody is notified.
-//! 2. `announce.rs` decides about the intents that are due. `load.rs` reads them, and `lock.rs`
+//! 1. `trust` finds agents that report failures for targets that other agents see as healthy. Their
+//!    monitors are re-evaluated before anyone is notified.
+//! 2. `announce` processes the notification intents that are due. `load` reads them, and `lock`
 //!    then locks their monitors.
-//! 3. `alerts.rs` compares the alerts of these incidents, and stores the deliveries.
+//! 3. `alerts` reconciles the alerts for those incidents and enqueues the deliveries.
 //!
-//! Locks are taken in the same order as everywhere: the lease, agents, monitors by id. After that,
-//! nobody else can change the incidents of these monitors.
+//! In a large outage the plan is split, and each of its `LaterParts` repeats steps 2 and 3 in a
+//! separate transaction.
+//!
+//! Locks follow the global order: the lease, then agents, then monitors by ID. While a monitor is
+//! locked, no other transaction can change its incidents.
 
 mod alerts;
 mod announce;
@@ -49,24 +53,25 @@ use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The shortest and the longest pause between two comparisons of agents while no notification is
-/// due, ms. It grows while they find nothing. Before anybody is notified, suspicious agents are
-/// always compared.
-const COMPARE_EVERY_MS: (TimeDelta, TimeDelta) =
-    (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
+/// Minimum and maximum interval between agent trust checks while no notification is due.
+///
+/// The interval grows as long as the checks find nothing. Suspicious agents are always checked
+/// before a notification is sent.
+const COMPARE_EVERY_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
 
-/// The longest such pause in a large organisation, whose comparison reads a thousand monitors, ms.
+/// Maximum interval between trust checks in a large organisation, where each check samples a
+/// thousand monitors.
 const COMPARE_SAMPLE_EVERY_MS: TimeDelta = TimeDelta::from_secs(30);
-/// How long a comparison from before the transaction is valid, ms.
+/// How long a trust check made before the write transaction remains valid.
 const FLEET_VALID_MS: TimeDelta = TimeDelta::from_secs(2);
 
-/// What a correlator remembers between rounds.
+/// Correlator state that is kept in memory between rounds.
 #[derive(Debug)]
 pub struct Correlator {
     holder: ProcessId,
-    /// When each organisation's agents were compared, and for how many ms that is valid.
+    /// The time and validity period of the last trust check, keyed by organisation ID.
     compared: BTreeMap<OrganisationId, (Timestamp, TimeDelta)>,
-    /// The longest pause that an organisation needs after its last round.
+    /// Delay before the next round: the longest that any organisation requested.
     pause: Duration,
 }
 
@@ -92,8 +97,8 @@ impl Worker for Correlator {
     }
 }
 
-/// Handles every organisation with work. A failure in one does not stop the others. Returns the
-/// first failure.
+/// Processes every organisation with pending work. Continues after an error, and returns the first
+/// error.
 pub async fn round(shared: &Shared, correlator: &mut Correlator) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -101,6 +106,7 @@ pub async fn round(shared: &Shared, correlator: &mut Correlator) -> Result<(), S
     let limit = limits::CORRELATED_ORGANISATIONS;
     let busy = intents::organisations_with_work(&mut tx, now, failing, limit).await?;
     drop(tx);
+
     let mut failed = Ok(());
     for organisation_id in busy {
         failed = failed.and(organisation(shared, correlator, organisation_id, now).await);
@@ -122,11 +128,13 @@ async fn organisation(
     let Some(suspicious) = worth_it(shared, correlator, organisation_id, now).await? else {
         return Ok(());
     };
+
     let began = clock::monotonic();
     let settled = settle(shared, &lease, suspicious).await;
     shared.metrics.correlator_duration_seconds.observe(began.elapsed().as_secs_f64());
+
     match settled {
-        // Another commit was first. The next round tries again.
+        // The transaction conflicted with another. Retry in the next round.
         Err(error) if error.is_transient() => {
             shared
                 .metrics
@@ -140,7 +148,8 @@ async fn organisation(
     }
 }
 
-/// Whether a round would write anything, and if so, whether it must compare agents.
+/// Returns `None` if a round would have nothing to write. Otherwise, returns whether the round must
+/// check agent trust.
 async fn worth_it(
     shared: &Shared,
     correlator: &mut Correlator,
@@ -155,12 +164,14 @@ async fn worth_it(
     {
         return Ok(Some(suspicious));
     }
+
     let last = correlator.compared.get(&organisation_id).copied();
     if !suspicious {
         correlator.compared.remove(&organisation_id);
         return Ok(None);
     }
     let Some(rest) = good_for(last, now) else { return Ok(None) };
+
     let mut seen = LazyFleet::default();
     let found = !trust::compare(&mut tx, organisation_id, &mut seen, now).await?.plan.is_empty();
     let rest = match found {
@@ -172,17 +183,21 @@ async fn worth_it(
     Ok(found.then_some(true))
 }
 
-/// How long a comparison at `now` is valid if it finds nothing, in ms; `None` while the `last` one
-/// is still valid. The time doubles, because an agent may fail a few targets for days. A clock that
-/// was set back makes the last comparison invalid.
+/// Returns how long a trust check at `now` stays valid if it finds nothing, or `None` if
+/// `last_check` is still valid.
+///
+/// The interval doubles each time, because an agent may fail a few targets for days. The last check
+/// is invalidated if the clock has gone backwards.
 fn good_for(last: Option<(Timestamp, TimeDelta)>, now: Timestamp) -> Option<TimeDelta> {
     let (least, most) = COMPARE_EVERY_MS;
     let Some((at, good_for)) = last else { return Some(least) };
     (!(at..at + good_for).contains(&now)).then(|| (2 * good_for).min(most))
 }
 
-/// Runs one round of an organisation. Writes nothing if another process has the lease.
-/// Compares the agents if `suspicious`. Returns how long the next round should wait.
+/// Runs one round for an organisation and returns the delay before the next round.
+///
+/// Agent trust is re-evaluated if `check_trust` is set. Nothing is written if another process holds
+/// the lease.
 pub async fn settle(
     shared: &Shared,
     lease: &Lease,
@@ -195,11 +210,13 @@ pub async fn settle(
         true => trust::compare_early(&shared.store, organisation_id).await?,
         false => None,
     };
+
     let mut tx = shared.store.begin().await?;
     let Some(held) = CORRELATOR.lease_of(&mut tx, organisation_id, lease.holder).await? else {
         return Ok(Duration::ZERO);
     };
     let now = tx.now().await?;
+
     let early = early.filter(|(at, _)| (*at..*at + FLEET_VALID_MS).contains(&now));
     let must_compare = suspicious && early.is_none();
     let mut seen = early.map(|(_, seen)| seen).unwrap_or_default();
@@ -208,18 +225,22 @@ pub async fn settle(
         false => TrustChanges::default(),
     };
     trust::write_votes(&mut tx, organisation_id, &compared, now).await?;
+
     let mut locked = Vec::new();
     if !compared.affected.is_empty() {
-        // Lock the monitors of waiting incidents too. A second, later lock could deadlock.
+        // Also lock the monitors with pending notifications now, because locking them later could
+        // deadlock.
         let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
         let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
         monitors.extend(&compared.affected);
         locked = states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
     }
+
     trust::reset_states(&mut tx, organisation_id, &compared).await?;
     let mut turned = trust::write_incidents(&mut tx, organisation_id, &compared, wait, now).await?;
     locked.retain(|state| compared.affected.contains(&state.monitor_id));
     turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
+
     let url = &shared.settings().server.public_url;
     let mut round = announce::Round::read(&mut tx, organisation_id, &mut seen, url, now).await?;
     let written = round.write_first(&mut tx).await?;
@@ -227,13 +248,15 @@ pub async fn settle(
     tx.commit().await?;
     report_trust(shared, &compared, &turned);
     report::announcements(shared, &written);
+
     for part in &round.later.parts {
         let mut tx = shared.store.begin().await?;
-        // After the round of another replica, this plan is out of date.
+        // Stop if another replica has run a round in the meantime, because the plan is then stale.
         let renewed = CORRELATOR.lease_of(&mut tx, organisation_id, held.holder).await?;
         if renewed.is_none_or(|it| it.fence != held.fence) {
             break;
         }
+
         let written = round.write_later(&mut tx, part).await?;
         pause = pause::reserve(&mut tx, &held, began.elapsed()).await?;
         tx.commit().await?;
@@ -242,8 +265,8 @@ pub async fn settle(
     Ok(pause)
 }
 
-/// The monitors whose incidents have a pending notification, and those that lead the group of such
-/// an incident.
+/// Returns the monitors whose incidents have a pending notification or lead a group that contains
+/// such an incident.
 async fn subjects(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -256,7 +279,7 @@ async fn subjects(
     Ok(monitors)
 }
 
-/// Call this after the commit.
+/// Records metrics and logs newly distrusted agents and regions. Call this after the commit.
 fn report_trust(shared: &Shared, compared: &TrustChanges, turned: &EvaluationSummary) {
     let metrics = &shared.metrics;
     turned.count(metrics);

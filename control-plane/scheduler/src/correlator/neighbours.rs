@@ -1,4 +1,4 @@
-//! Counts the monitors that share a possible cause.
+//! Counts the monitors that share a potential root cause.
 
 use super::fleet::{LazyFleet, SampledFleet};
 use super::load::RESULTS_MS;
@@ -11,7 +11,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, sightings};
 use std::collections::BTreeMap;
 
-/// Counts the monitors that share what the candidates have in common.
+/// Counts the monitors exposed to each cause that the candidate incidents have in common.
 pub(super) async fn count_neighbours(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -24,11 +24,13 @@ pub(super) async fn count_neighbours(
     if wanted.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
     let all = fleet.seen_healthy(now);
     let healthy = sample.ids.iter().filter_map(|id| Some((*id, *all.get(id)?))).collect();
     let mut neighbours =
         Neighbours { healthy, weight: Some(sample.weight), ..Neighbours::default() };
+
     if wanted.keys().any(|cause| cause.kind != CauseKind::Region) {
         let since_us = (now - RESULTS_MS).to_micros();
         let ids = neighbours.healthy.keys().copied().collect();
@@ -37,6 +39,7 @@ pub(super) async fn count_neighbours(
     if wanted.keys().any(|cause| cause.kind == CauseKind::Region) {
         neighbours.regions = fleet.regions_by_monitor();
     }
+
     let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
     Ok(population(&wanted, &neighbours, &failing))
 }

@@ -1,5 +1,5 @@
-//! Reads what decisions need if agents or regions may be at fault: what a region sees besides a
-//! monitor that is down, and which regions are offline.
+//! Loads the evidence for distinguishing agent or region failures from target failures: whether a
+//! region can reach other targets, and which regions are offline.
 
 use super::fleet::LazyFleet;
 use hyperverge_control_core::correlation::{SILENT, Verdict};
@@ -10,8 +10,9 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, incidents};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// When each region last saw any target healthy. Only read if a waiting incident is about a monitor
-/// that is down and that a single region checks.
+/// Returns when each region last saw any target healthy.
+///
+/// The map is left empty unless a pending incident is for a single-region monitor that is down.
 pub(super) async fn regions_healthy(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -26,8 +27,9 @@ pub(super) async fn regions_healthy(
     Ok(seen.get(tx, organisation_id, now).await?.fleet.regions_healthy(now))
 }
 
-/// The regions with an open incident because they are offline. Only read if a waiting incident is
-/// about a monitor without data.
+/// Returns the regions that have an open incident for being offline.
+///
+/// The set is left empty unless a pending incident is for a monitor with no data.
 pub(super) async fn silent_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -37,6 +39,7 @@ pub(super) async fn silent_regions(
     if !waiting.iter().any(|one| one.monitor_id().is_some() && no_data(one)) {
         return Ok(BTreeSet::new());
     }
+
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
     let silent = open.into_iter().filter(|one| {
         one.subject_kind == SubjectKind::Region && one.cause.as_deref() == Some(SILENT)

@@ -1,4 +1,7 @@
-//! Pauses after a slow round. It holds locks that results need, and the next one is due at once.
+//! Adds a pause after a slow correlator round.
+//!
+//! A round holds locks that ingest needs, and without a pause the next round would start
+//! immediately.
 
 use crate::limits::{CORRELATOR_PAUSE, CORRELATOR_PAUSE_BEHIND};
 use crate::table::CORRELATOR;
@@ -8,13 +11,16 @@ use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx, states};
 use std::time::Duration;
 
-/// Returns the pause after a round that `took` this long. Extends the lease by it, because another
-/// replica would begin the next round at once.
+/// Returns how long to pause after a round that took `elapsed`.
+///
+/// The lease is extended to cover the pause, so that another replica doesn't start the next round
+/// immediately.
 pub async fn reserve(tx: &mut Tx, lease: &Lease, took: Duration) -> Result<Duration, StoreError> {
     let wanted = (2 * took).saturating_sub(CORRELATOR.period);
     if wanted.is_zero() {
         return Ok(wanted);
     }
+
     let now = tx.now().await?;
     let is_behind = states::lag(tx, Some(lease.organisation_id), now).await? > LATE_AFTER_MS;
     let pause = wanted.min(if is_behind { CORRELATOR_PAUSE_BEHIND } else { CORRELATOR_PAUSE });

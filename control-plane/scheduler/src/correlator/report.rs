@@ -1,4 +1,4 @@
-//! Counts what a transaction has committed, and wakes the notifier.
+//! Records metrics for committed announcements and wakes the delivery task.
 
 use super::announce::Written;
 use hyperverge_control_services::shared::Shared;

@@ -1,4 +1,4 @@
-//! Adds the last router that answered to what a notification says about a region.
+//! Adds the last responding traceroute hop to a notification's per-region details.
 
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::Notice;
@@ -9,7 +9,7 @@ use hyperverge_control_store::traces::{self, Trace};
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeMap;
 
-/// The traces of the incidents that are about to be reported.
+/// Traceroutes for the incidents about to be notified, keyed by incident ID.
 #[derive(Default)]
 pub(super) struct Routers(BTreeMap<IncidentId, Vec<Trace>>);
 
@@ -31,7 +31,7 @@ impl Routers {
         traces::of_incidents(tx, organisation_id, ids, now).await.map(Self)
     }
 
-    /// Uses the newest trace of each region that cannot connect.
+    /// Appends a summary of the latest traceroute to the message of each region that can't connect.
     pub(super) fn name_in(&self, notice: &mut Notice) {
         let Some(traces) = self.0.get(&notice.incident_id) else { return };
         for region in &mut notice.regions {

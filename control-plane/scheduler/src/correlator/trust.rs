@@ -1,5 +1,5 @@
-//! Finds agents to distrust or to trust again: reads the fleet, asks
-//! `hyperverge_control_core::vantage`, and writes the result.
+//! Updates which agents are trusted, by applying the rules in `hyperverge_control_core::vantage` to
+//! a fleet snapshot.
 
 use super::fleet::{self, LazyFleet, SampledFleet};
 use crate::limits;
@@ -13,10 +13,12 @@ use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, sightings, states};
 use serde_json::{Value, json};
 
-/// How old a result may be whose address is used, ms.
+/// Maximum age of a result whose IP address is used to identify a target's network.
 const ADDRESS_MS: TimeDelta = TimeDelta::from_mins(15);
 
-/// Compares the organisation's agents at `now`. A sample alone never changes whom we trust.
+/// Compares the organisation's agents at `now` and returns any trust changes.
+///
+/// Changes suggested by a sample are always verified against all monitors.
 pub(super) async fn compare(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -31,14 +33,16 @@ pub(super) async fn compare(
         changes = compare_by(tx, organisation_id, &mut fleet, now).await?;
     }
     if !changes.plan.is_empty() {
-        // The changes reset the states of regions.
+        // Discard the cached snapshot, because trust changes reset region states.
         *seen = LazyFleet::default();
     }
     Ok(changes)
 }
 
-/// Compares a sample of a large organisation, before results must wait for the round. Returns the time and the
-/// fleet if it finds nothing. A small organisation is compared within the round.
+/// Checks a sample of a large organisation before the write transaction, to avoid blocking ingest.
+///
+/// Returns the time and the snapshot if no trust changes are needed. Small organisations are
+/// skipped here and checked within the transaction.
 pub(super) async fn compare_early(
     store: &Store,
     organisation_id: OrganisationId,
@@ -47,6 +51,7 @@ pub(super) async fn compare_early(
     if !samples::is_needed(&mut tx, organisation_id).await? {
         return Ok(None);
     }
+
     let (now, mut seen) = (tx.now().await?, LazyFleet::default());
     let fleet = &mut seen.get(&mut tx, organisation_id, now).await?.fleet;
     let changes = compare_by(&mut tx, organisation_id, fleet, now).await?;
@@ -63,6 +68,7 @@ async fn compare_by(
     fleet.incidents =
         open.into_iter().map(|it| (it.subject_kind, it.subject_id, it.cause)).collect();
     fleet.agents = agents::standings(tx, organisation_id).await?;
+
     let failing = fleet.failing().into_iter().collect();
     let since_us = (now - ADDRESS_MS).to_micros();
     let addresses = sightings::addresses(tx, organisation_id, failing, since_us).await?;
@@ -73,7 +79,7 @@ async fn compare_by(
     Ok(decide(fleet, now))
 }
 
-/// Marks agents as distrusted, or as trusted again.
+/// Stores which agents have lost or regained trust.
 pub(super) async fn write_votes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -90,8 +96,8 @@ pub(super) async fn write_votes(
     Ok(())
 }
 
-/// Resets the region states of agents that are trusted again. Call this after locking the monitors,
-/// so that these rows are the newest.
+/// Resets the region states of agents that have regained trust. The monitors must already be
+/// locked, so that the rows read here are current.
 pub(super) async fn reset_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -109,7 +115,7 @@ pub(super) async fn reset_states(
     Ok(())
 }
 
-/// Opens and resolves the incidents about agents and regions.
+/// Opens and resolves incidents for distrusted agents and regions.
 pub(super) async fn write_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -127,10 +133,11 @@ pub(super) async fn write_incidents(
             incidents::follow(tx, organisation_id, &subject, distrusted, evidence, now).await?;
         change.inspect(|change| summary.note(&subject.name, change));
     }
+
     for (kind, id) in &changes.plan.close {
         let found = incidents::open_of(tx, organisation_id, *kind, id).await?;
         let Some((incident, open)) = found else { continue };
-        // Use the stored name, because the agent may be gone.
+        // Use the name stored in the incident, because the agent may have been deleted.
         let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
         let trusted = |_: Option<&_>| changes.close((*kind, id), &subject.name, &open, now);
         let evidence =
@@ -142,7 +149,8 @@ pub(super) async fn write_incidents(
     Ok(summary)
 }
 
-/// The part of the input that concerns one subject, with the decision about it.
+/// Builds an incident's evidence from the inputs relevant to one subject and the resulting
+/// decision.
 fn evidence(
     changes: &TrustChanges,
     (kind, id): (SubjectKind, &str),

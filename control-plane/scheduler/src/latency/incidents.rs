@@ -1,5 +1,5 @@
-//! Opens and resolves incidents about slow regions
-//! (`hyperverge_control_core::differences::incident`).
+//! Opens and resolves incidents for slow regions, using
+//! `hyperverge_control_core::differences::incident`.
 
 use crate::limits::DIFFERING_MONITORS;
 use hyperverge_control_core::differences::incident::{Input, SubjectChange, plan};
@@ -16,7 +16,8 @@ use serde_json::json;
 use std::collections::BTreeSet;
 
 const KIND: SubjectKind = SubjectKind::Latency;
-/// A slowdown that ended earlier than this does not explain the end of an incident, ms.
+/// A slowdown must have ended within this period to be given as the reason for resolving an
+/// incident.
 const RECENT_END_MS: TimeDelta = TimeDelta::from_mins(1);
 
 pub(super) async fn update(shared: &Shared, lease: &Lease) -> Result<(), StoreError> {
@@ -37,6 +38,7 @@ async fn update_organisation(
     let routes = routes::all(&mut tx, organisation_id).await?.into_iter().map(|it| it.matches);
     let selectors: BTreeSet<_> =
         routes.filter(|it| it.subject.contains(&KIND)).map(|it| it.labels).collect();
+
     let mut open = Vec::new();
     for incident in incidents::open_platform_incidents(&mut tx, organisation_id).await? {
         if incident.subject_kind == KIND {
@@ -49,6 +51,7 @@ async fn update_organisation(
     if selectors.is_empty() && open.is_empty() {
         return Ok(());
     }
+
     let slow = slowdowns::slow_monitors(&mut tx, organisation_id, DIFFERING_MONITORS).await?;
     let input = Input {
         selectors: &selectors,
@@ -58,16 +61,18 @@ async fn update_organisation(
         group_wait_ms: shared.settings().correlator.group_wait_ms(),
     };
     drop(tx);
+
     let changes = plan(&input, now);
     if changes.is_empty() {
         return Ok(());
     }
+
     let mut tx = shared.store.begin().await?;
     if !leases::guard(&mut tx, lease).await? {
         return Ok(());
     }
     for SubjectChange { id, name, change, recovered_at } in changes {
-        // Somebody may have added an event since the incident was read.
+        // Reload the incident, because an event may have been added since it was read.
         let (incident, _) = incidents::open_of(&mut tx, organisation_id, KIND, &id).await?.unzip();
         let (subject, evidence) = (Subject { kind: KIND, id, name: name.to_owned() }, json!({}));
         let change =

@@ -1,5 +1,5 @@
-//! Learns the usual durations of each series, and stores slowdowns
-//! (`hyperverge_control_core::latency`).
+//! Learns the response time baseline of each series and records slowdowns, using
+//! `hyperverge_control_core::latency`.
 
 mod incidents;
 
@@ -18,10 +18,11 @@ use hyperverge_control_store::results::{self, Direction, NewResult};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// After this time, a round updates the incidents even if more series wait.
+/// Time after which a run stops learning and updates incidents, even if more series are due.
 const ROUND: Duration = Duration::from_millis(500);
 
-/// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
+/// Updates baselines and incidents if this process holds the lease. Returns `true` if more work
+/// remains.
 pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     let is_learning = shared.settings().latency.learn;
     let began = clock::monotonic();
@@ -32,6 +33,7 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
         let now = lease.held_until - LATENCY.lease_ms;
         let due = bands::take_due(&mut tx, is_learning, now, LEARNED_SERIES).await?;
         tx.commit().await?;
+
         let has_more = due.len() as i64 >= LEARNED_SERIES;
         if !due.is_empty() {
             learn(shared, &lease, due, is_learning, now).await?;
@@ -43,7 +45,8 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     }
 }
 
-/// Reads first, so that it locks the database only briefly.
+/// Updates the baselines of the `due` series. All reads happen before the write transaction, to
+/// keep locks short.
 async fn learn(
     shared: &Shared,
     lease: &Lease,
@@ -54,15 +57,17 @@ async fn learn(
     let mut tx = shared.store.read().await?;
     let mut visits = Vec::new();
     let due = bands::load(&mut tx, due).await?;
+
     let new = due.iter().filter(|it| it.baseline.read_until_us.is_none());
     let new: Vec<_> = new.map(|it| (&it.series, DATED_FROM_US..=TimestampMicros::MAX)).collect();
     let first = results::spans(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
     let mut first = first.into_iter();
-    let packed_until_us = (now - TimeDelta::from_std(COMPACTED_AFTER)).to_micros();
-    let unread =
-        |it: &DueSeries| Some((it.series.id, it.baseline.read_until_us? + Micros::MICROSECOND));
+
+    let packed_until_us = ( now - TimeDelta::from_std( COMPACTED_AFTER)).to_micros();
+    let unread = |it: &DueSeries| Some((it.series.id, it.baseline.read_until_us? + Micros::MICROSECOND));
     let recent = due.iter().filter_map(unread).filter(|(_, from_us)| *from_us > packed_until_us);
     let mut recent = results::timings_from(&mut tx, recent.collect()).await?;
+
     for mut series in due {
         let checks: Vec<NewResult> = match (recent.remove(&series.series.id), unread(&series)) {
             (Some(checks), _) => checks,
@@ -79,6 +84,7 @@ async fn learn(
         visits.push((visit(&mut series, &checks, is_learning, now), series));
     }
     drop(tx);
+
     let mut tx = shared.store.begin().await?;
     if !leases::guard(&mut tx, lease).await? {
         return Ok(());
@@ -94,7 +100,8 @@ async fn learn(
     tx.commit().await
 }
 
-/// Returns the slowdowns to store, and the time of the next visit.
+/// Feeds `checks` into the series' baseline. Returns the slowdowns to store and when the series is
+/// next due.
 fn visit(
     due: &mut DueSeries,
     checks: &[NewResult],
@@ -106,6 +113,7 @@ fn visit(
     let mut changed = Vec::from_iter(retargeted);
     let applied = (is_learning && due.target_revision.is_some()).then_some(rule);
     changed.extend(checks.iter().filter_map(|check| baseline.observe(check, applied)));
+
     let has_more = checks.len() >= LEARNED_CHECKS;
     changed.extend(match applied {
         None => baseline.detector.interrupt(rule),
@@ -113,8 +121,9 @@ fn visit(
         Some(_) => baseline.detector.expire(now, rule),
     });
     changed.extend(baseline.detector.slowdown(rule));
+
     if !is_learning {
-        (baseline.detector, baseline.read_until_us) = (Detector::default(), None);
+        baseline.detector = Detector::default(); baseline.read_until_us = None;
         return (changed, bands::WHEN_LEARNING);
     }
     (changed, if has_more { now } else { baseline.next_visit(due.series.id, rule, now) })

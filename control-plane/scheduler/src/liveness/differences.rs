@@ -1,4 +1,4 @@
-//! Compares the regions of monitors that require them to see the same.
+//! Compares results across regions for monitors that require their regions to agree.
 
 use super::guarded;
 use crate::limits::COMPARED;
@@ -16,12 +16,12 @@ use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How much later than others a region may deliver its results, ms.
+/// How far a region's results may lag behind those of the other regions.
 const BEHIND_MS: TimeDelta = TimeDelta::from_mins(1);
-/// How long one round compares.
+/// Maximum time spent on comparisons per run.
 const COMPARING: Duration = Duration::from_millis(500);
 
-/// Runs one round for an organisation.
+/// Compares regions for the organisation's due monitors, and stores any changes.
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
@@ -33,14 +33,17 @@ pub(super) async fn round(
     if due.is_empty() {
         return Ok(());
     }
+
     let known = comparisons::differences(&mut tx, organisation_id, due.clone()).await?;
     let (mut next, mut changed) = (Vec::new(), BTreeMap::new());
     let began = clock::monotonic();
     for (id, revision, spec) in states::specs(&mut tx, organisation_id, &due).await? {
-        // Other tasks wait for this loop. The next round begins with the monitors that are left.
+        // Stop early to avoid delaying other tasks. The next run starts with the remaining
+        // monitors.
         if began.elapsed() > COMPARING {
             break;
         }
+
         let before = known.get(&id);
         let monitor = Monitor { organisation_id, id, revision, spec: &spec, now };
         let (found, wait) = monitor.difference(&mut tx, before).await?;
@@ -50,8 +53,9 @@ pub(super) async fn round(
         next.push((id, now.saturating_add(wait)));
     }
     drop(tx);
+
     let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
-    // Lock verdicts before comparisons, in the same order as a change of a monitor.
+    // Lock verdicts before comparisons, to match the lock order used when editing a monitor.
     let locked = states::lock(&mut tx, organisation_id, changed.keys().copied().collect()).await?;
     for (id, at) in next {
         comparisons::look_at(&mut tx, organisation_id, id, at).await?;
@@ -59,10 +63,12 @@ pub(super) async fn round(
     for (id, difference) in &changed {
         comparisons::set(&mut tx, organisation_id, *id, difference.as_ref()).await?;
     }
+
     let now = tx.now().await?;
     let wait = shared.settings().correlator.group_wait_ms();
     let turned = evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?;
     tx.commit().await?;
+
     turned.count(&shared.metrics);
     if turned.intents > 0 {
         shared.wake.correlator.notify_one();
@@ -79,7 +85,7 @@ struct Monitor<'a> {
 }
 
 impl Monitor<'_> {
-    /// The first aspect in which the regions differ, and how many ms to wait until the next
+    /// Returns the first aspect in which the regions differ, and the delay until the next
     /// comparison.
     async fn difference(
         &self,
@@ -106,6 +112,7 @@ impl Monitor<'_> {
                 readings = self.readings(tx, &series, compared(step)).await?;
                 wait = interval.saturating_mul(step);
             }
+
             found = compare(self.spec, self.revision, aspect, &readings, before, self.now);
             if found.is_some() {
                 break;

@@ -1,4 +1,4 @@
-//! Marks agents as offline or online, and keeps one incident for each offline region.
+//! Marks agents as offline or online, and maintains one incident per offline region.
 
 use super::guarded;
 use crate::limits::EVIDENCE_AGENTS;
@@ -20,7 +20,7 @@ use hyperverge_logging::{info, warn};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// Runs one round for an organisation.
+/// Updates the liveness of an organisation's agents and regions.
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
@@ -35,7 +35,8 @@ pub(super) async fn round(
     if known.plan(settings, now).is_empty() {
         return Ok(());
     }
-    // Something changes. Decide again in a transaction that can write it.
+
+    // Changes are needed, so plan again inside a write transaction.
     let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
     let known = Known::read(&mut tx, organisation_id, listening_since).await?;
     let fleet = assignments::fleet(&mut tx, organisation_id).await?;
@@ -46,6 +47,7 @@ pub(super) async fn round(
     let decided = Decided { organisation_id, input, settings, fleet, now };
     let opened = write(&mut tx, &decided, &plan, wait).await?;
     tx.commit().await?;
+
     for region in opened {
         warn!(region = %region.region_id, agents = region.agents, "a region is offline");
         EvaluationSummary { opened: vec![Scope::Regional], ..EvaluationSummary::default() }
@@ -58,11 +60,11 @@ pub(super) async fn round(
     Ok(())
 }
 
-/// What is stored about the fleet.
+/// The stored liveness state of an organisation's agents and regions.
 struct Known {
     input: Input,
-    /// Agents and regions with an open incident of another cause. A subject has one incident at a
-    /// time.
+    /// IDs of agents and regions that already have an open incident with a different cause. A
+    /// subject can only have one open incident at a time.
     otherwise: BTreeSet<String>,
 }
 
@@ -85,6 +87,7 @@ impl Known {
                 is_ephemeral: agent.is_ephemeral,
             }));
         }
+
         let mut input = Input { agents, listening_since, ..Input::default() };
         let mut otherwise = BTreeSet::new();
         for open in incidents::open_platform_incidents(tx, organisation_id).await? {
@@ -110,7 +113,7 @@ impl Known {
     }
 }
 
-/// What a decision depends on.
+/// The inputs from which a liveness plan was made.
 struct Decided {
     organisation_id: OrganisationId,
     input: Input,
@@ -119,7 +122,7 @@ struct Decided {
     now: Timestamp,
 }
 
-/// Carries the plan out. Returns the regions whose incident it opened.
+/// Applies the plan and returns the regions for which an incident was opened.
 async fn write<'p>(
     tx: &mut Tx,
     decided: &Decided,
@@ -133,6 +136,7 @@ async fn write<'p>(
     for agent in &plan.found {
         agents::mark_found(tx, organisation_id, agent).await?;
     }
+
     let mut opened = Vec::new();
     for region in &plan.silent {
         if decided.open(tx, region, group_wait_ms).await? {
@@ -145,6 +149,7 @@ async fn write<'p>(
     for region_id in &plan.stay_silent {
         decided.stay_silent(tx, *region_id).await?;
     }
+
     for (agent, heard) in &plan.stay_offline {
         decided.miss(tx, agent, Some(*heard)).await?;
     }
@@ -168,14 +173,15 @@ impl Decided {
         Subject { kind: SubjectKind::Region, id: region_id.to_string(), name }
     }
 
-    /// The part of the input that concerns the region, with the decision.
+    /// Builds an incident's evidence from the inputs relevant to the region and the resulting
+    /// decision.
     fn evidence(&self, region_id: RegionId, word: &str, then: &Value) -> Value {
         let (input, left_out) = self.input.about(region_id, EVIDENCE_AGENTS);
         let settings = self.settings;
         json!({ "liveness": input, "settings": settings, "left_out": left_out, word: then })
     }
 
-    /// Returns whether the subject's incident changed.
+    /// Applies `condition` to the subject's incident. Returns `true` if the incident changed.
     async fn follow(
         &self,
         tx: &mut Tx,
@@ -190,7 +196,8 @@ impl Decided {
         Ok(change.is_some())
     }
 
-    /// Opens the region's incident. Returns false if one is already open.
+    /// Opens an incident for an offline region. Returns `false` if the region already has an open
+    /// incident.
     async fn open(
         &self,
         tx: &mut Tx,
@@ -216,7 +223,8 @@ impl Decided {
         .await
     }
 
-    /// Opens the incident of an agent that is quarantined, or offline since `last_heard_at`.
+    /// Opens an incident for an agent that has been offline since `last_heartbeat_at`, or is
+    /// quarantined if that is `None`.
     async fn miss(
         &self,
         tx: &mut Tx,
@@ -236,7 +244,7 @@ impl Decided {
 
     async fn back_online(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
         let kind = SubjectKind::Agent;
-        // Use the stored name, because the agent may be gone.
+        // Use the name stored in the incident, because the agent may have been deleted.
         let found = incidents::open_of(tx, self.organisation_id, kind, agent).await?;
         let Some((incident, open)) = found else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };

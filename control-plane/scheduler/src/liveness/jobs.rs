@@ -1,4 +1,4 @@
-//! Evaluates heartbeat monitors whose job is late, runs too long, or has recovered.
+//! Evaluates heartbeat monitors whose job is late, has run for too long, or has recovered.
 
 use super::guarded;
 use crate::limits::JOBS_JUDGED;
@@ -8,8 +8,10 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, heartbeats, states};
 
-/// Runs one round for an organisation. Jobs need no wait after a start, because their evaluation
-/// allows for our absences.
+/// Evaluates an organisation's due heartbeat monitors.
+///
+/// No grace period is needed after startup, because the evaluation accounts for control plane
+/// downtime.
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
@@ -22,12 +24,14 @@ pub(super) async fn round(
     if due.is_empty() {
         return Ok(());
     }
+
     let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
     let now = tx.now().await?;
     let locked = states::lock(&mut tx, organisation_id, due).await?;
     let wait = shared.settings().correlator.group_wait_ms();
     let turned = evaluate_jobs(&mut tx, organisation_id, locked, wait, now).await?;
     tx.commit().await?;
+
     turned.count(&shared.metrics);
     if turned.intents > 0 {
         shared.wake.correlator.notify_one();

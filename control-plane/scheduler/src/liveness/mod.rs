@@ -1,17 +1,20 @@
-//! Finds what changes only because time passes: agents and regions go offline, and results become
-//! too old.
+//! Detects changes caused by the passage of time, such as offline agents and regions, and stale
+//! results.
 //!
-//! | file | handles |
+//! | Module | Detects |
 //! |---|---|
-//! | [`fleet`] | agents that go offline or return, with one incident for each offline region |
-//! | [`stale`] | monitors whose results become too old |
-//! | [`jobs`] | jobs that did not report |
-//! | [`differences`] | monitors whose regions see different things |
+//! | [`fleet`] | Agents that go offline or return, with one incident per offline region |
+//! | [`stale`] | Monitors whose results have gone stale |
+//! | [`jobs`] | Heartbeat monitors that missed a ping |
+//! | [`differences`] | Monitors whose regions disagree |
 //!
-//! Only jobs are judged before some gateway has run for the grace period. After a start, a pause or
-//! an outage of the database, the control plane itself missed the heartbeats. Each gateway stores
-//! once a second that it is running, so it does not matter whether this process was.
-//! While heartbeats wait for locks, no agent is marked lost, but old results still become unknown.
+//! After a restart, a pause or a database outage, missed agent heartbeats are the control plane's
+//! fault. Therefore only heartbeat monitors are evaluated until some gateway has been running for
+//! the grace period. Every gateway records its presence once per second, so this doesn't depend on
+//! the uptime of the current process.
+//!
+//! While heartbeat writes are blocked by locks, no agent is marked offline, but monitors with stale
+//! results still become unknown.
 
 mod differences;
 mod fleet;
@@ -37,12 +40,8 @@ impl Worker for Cursor {
     }
 }
 
-/// Runs one round for every organisation, if this process holds the lease.
-pub async fn round(
-    shared: &Shared,
-    holder: ProcessId,
-    cursor: &mut Cursor,
-) -> Result<(), StoreError> {
+/// Runs the liveness checks for every organisation, if this process holds the lease.
+pub async fn round(shared: &Shared, holder: ProcessId, cursor: &mut Cursor) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = LIVENESS.lease(&mut tx, holder).await?;
     let everyone = organisations::ids(&mut tx).await?;
@@ -53,8 +52,8 @@ pub async fn round(
     }
 }
 
-/// Goes through all organisations. Renews the lease on the way, so that a long round reaches the
-/// last one.
+/// Runs the liveness checks for each organisation, renewing the lease as needed so that a long run
+/// can finish.
 pub async fn everywhere(
     shared: &Shared,
     mut lease: Lease,
@@ -62,7 +61,7 @@ pub async fn everywhere(
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
     let settings = settings(shared);
-    // A failure in one organisation does not stop the others. The first failure is returned.
+    // Continue with the other organisations after an error, and return the first error.
     let mut failed = Ok(());
     for organisation_id in everyone {
         let mut tx = shared.store.read().await?;
@@ -70,12 +69,14 @@ pub async fn everywhere(
         let since = listening_since(&presence::listeners(&mut tx, now).await?, now);
         let undelayed = presence::undelayed_since(&mut tx, since, now).await?;
         drop(tx);
+
         if lease.held_until - now < LIVENESS.lease_ms / 2 {
             match renewed(shared, &lease).await? {
                 Some(longer) => lease = longer,
                 None => return failed,
             }
         }
+
         failed =
             failed.and(fleet::round(shared, &lease, organisation_id, settings, undelayed).await);
         failed = failed.and(jobs::round(shared, &lease, organisation_id).await);
@@ -99,7 +100,8 @@ fn settings(shared: &Shared) -> Settings {
     Settings { grace_ms: TimeDelta::from_std(grace), ..Settings::default() }
 }
 
-/// Begins a transaction and checks the lease in it. Returns `None` if the lease is lost.
+/// Starts a transaction and verifies the lease within it. Returns `None` if the lease has been
+/// lost.
 async fn guarded(
     shared: &Shared,
     lease: &Lease,

@@ -1,9 +1,10 @@
-//! Evaluates monitors whose verdict may change because results become too old, or arrive again.
-//! Asks for the extra checks that are due.
+//! Re-evaluates monitors whose results have gone stale or have resumed, and requests any rechecks
+//! that are due.
 //!
-//! Only monitors that may change are read: those with a region that is not steadily up, with a
-//! verdict other than up, or with an agent that lags. A healthy fleet has none. If a whole fleet is
-//! offline, that is every monitor, so a round handles a limited number and the next one continues.
+//! Only monitors whose verdict could change are loaded: those that aren't up, have a region that
+//! isn't steadily up, or have a lagging agent. A healthy fleet has no such monitors, but all
+//! monitors qualify if the whole fleet is offline. Each run therefore handles a limited number, and
+//! the next run resumes from a cursor.
 
 use super::guarded;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -14,18 +15,20 @@ use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, states};
 use std::collections::BTreeMap;
 
-/// An agent sends a batch at least every 10 s. It lags if it is this late.
+/// An agent is considered to be lagging if its results are this far behind. Agents send a batch at
+/// least every 10 seconds.
 const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
-/// Monitors in one transaction, and in one round of an organisation.
+/// Maximum number of monitors evaluated per transaction.
 const PAGE: usize = 250;
+/// Maximum number of monitors evaluated per organisation in each run.
 const ROUND: i64 = 1_000;
-/// Monitors among which one round searches.
+/// Maximum number of monitors scanned for stale results in each run.
 const SEARCHED: i64 = 12_000;
 
-/// Where the next round of each organisation continues.
+/// The monitor ID after which the next run resumes, keyed by organisation ID.
 pub type Cursor = BTreeMap<OrganisationId, MonitorId>;
 
-/// Runs one round for an organisation.
+/// Re-evaluates the next batch of an organisation's due monitors.
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
@@ -34,6 +37,7 @@ pub(super) async fn round(
 ) -> Result<(), StoreError> {
     let group_wait_ms = shared.settings().correlator.group_wait_ms();
     let after = cursor.get(&organisation_id).copied().unwrap_or(MonitorId::nil());
+
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let fresh = now - LAG_MS..=now + LAG_MS;
@@ -41,10 +45,12 @@ pub(super) async fn round(
     let ids = (after, last.unwrap_or(MonitorId::max()));
     let due = states::due_for_evaluation(&mut tx, organisation_id, fresh, ids, ROUND).await?;
     drop(tx);
+
     match due.last().filter(|_| due.len() as i64 == ROUND).copied().or(last) {
         Some(last) => cursor.insert(organisation_id, last),
         None => cursor.remove(&organisation_id),
     };
+
     for ids in due.chunks(PAGE).map(<[MonitorId]>::to_vec) {
         let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
         let now = tx.now().await?;
@@ -52,6 +58,7 @@ pub(super) async fn round(
             evaluation::evaluate_and_recheck(&mut tx, organisation_id, ids, group_wait_ms, now)
                 .await?;
         tx.commit().await?;
+
         turned.count(&shared.metrics);
         if asked > 0 {
             shared.metrics.bursts_asked_total.inc_by(asked);

@@ -1,4 +1,4 @@
-//! Reads the planner's input for some monitors.
+//! Loads the planner's input for a batch of monitors.
 
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::telemetry;
@@ -10,7 +10,7 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::error;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// Reads the monitors with these ids and their assignments.
+/// Loads the given monitors and their assignments.
 pub(super) async fn read(
     tx: &mut Tx,
     keys: &Keys,
@@ -39,8 +39,10 @@ pub(super) fn agents(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
     fleet.agents.iter().map(|agent| agent.at(now)).collect()
 }
 
-/// Returns `None` if the specification cannot be read: its secrets need another key, or a newer
-/// version wrote it. Such a monitor is assigned to nobody, and the others are planned.
+/// Decodes a monitor's specification.
+///
+/// Returns `None` if its secrets are encrypted with another key or a newer version wrote it. Such a
+/// monitor is left unassigned, without affecting the others.
 fn monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -> Option<Monitor> {
     let spec = row.whole_spec(keys, organisation_id).inspect_err(|error| {
         let error = telemetry::chain(error);

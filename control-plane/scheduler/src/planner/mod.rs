@@ -1,13 +1,14 @@
-//! Step 2: plans assignments and signs each agent's set.
+//! Assigns monitors to agents and signs each agent's assignment set (step 2 in `ARCHITECTURE.md`).
 //!
-//! A round plans the monitors that changed since the last one, so its cost does not grow with the
-//! number of monitors. It plans all of them when an agent or region changed, when this process
-//! takes the lease, and about once a minute for every 10,000 monitors.
+//! Each run plans only the monitors that changed since the previous run, so its cost is independent
+//! of the total number of monitors. All monitors are replanned when an agent or region changes,
+//! when this process acquires the lease, and periodically (every minute, or less often in large
+//! organisations).
 //!
-//! `step.rs` reads some monitors at a time and asks `hyperverge_control_core::assignment`. One
-//! short transaction writes the assignments, the parts of the sets that changed (`sets.rs`), and
-//! the verdicts of monitors that no agent checks. An unchanged set is signed again every hour,
-//! because agents stop working from an old one.
+//! `step` loads monitors in batches and plans them with `hyperverge_control_core::assignment`. One
+//! short transaction then writes the assignments, the changed parts of each set (see `sets`), and
+//! the verdicts of monitors that no agent checks. Unchanged sets are re-signed every hour, because
+//! agents stop running a set once it expires.
 
 mod input;
 mod pace;
@@ -32,17 +33,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use step::Site;
 
-/// All monitors are planned this often,
+/// Minimum interval between periodic replans of all monitors.
 const EVERYTHING_MS: TimeDelta = TimeDelta::from_mins(1);
-/// or less often if there are many: after this long for each monitor.
-const EACH_MONITOR_MS: TimeDelta = TimeDelta::from_millis(30);
-/// An unchanged set is signed again at this age.
+/// Scales the interval between full replans with the number of monitors, so that large
+/// organisations are replanned less often.
+const EACH_MONITOR_MS: TimeDelta = TimeDelta::from_millis( 30);
+/// Age at which an unchanged assignment set is re-signed.
 const RENEW_AFTER_MS: TimeDelta = TimeDelta::from_hours(1);
 
-/// While it plans all monitors, it renews its lease this often.
+/// How often the lease is renewed during a full replan.
 const RENEW_LEASE_AFTER: Duration = Duration::from_secs(5);
 
-/// Why a round failed.
+/// An error from planning assignments.
 #[derive(Debug, thiserror::Error)]
 pub enum PlannerError {
     #[error("a database operation failed")]
@@ -51,26 +53,27 @@ pub enum PlannerError {
     Set(#[from] sets::SetError),
 }
 
-/// What a planner remembers between rounds.
+/// Planner state that is kept in memory between runs.
 #[derive(Debug)]
 pub struct Planner {
     holder: ProcessId,
-    /// The state in which all monitors of each organisation were last planned.
+    /// The conditions under which each organisation was last fully planned, keyed by organisation
+    /// ID.
     planned: BTreeMap<OrganisationId, Planned>,
 }
 
-/// The fleet at one time, under one holder of the lease.
+/// A snapshot of the fleet and the lease at the time of a full replan.
 #[derive(Debug, PartialEq, Eq)]
 struct Planned {
     fence: i64,
     regions: Vec<Region>,
-    /// `complete_through` is cleared, because it changes all the time.
+    /// The agents, with `complete_through` cleared because it changes constantly.
     agents: Vec<Agent>,
     at: Timestamp,
     monitors: i64,
 }
 
-/// The process needs the assignment key.
+/// Creates the planner's worker. The process must hold the assignment key.
 pub(crate) fn worker(process: &Process) -> Box<dyn Worker> {
     Box::new((Planner::new(process.shared.run), Pace::default()))
 }
@@ -89,7 +92,7 @@ impl Worker for (Planner, Pace) {
     }
 }
 
-/// Plans all monitors of every organisation once, if this process holds the lease.
+/// Runs a full replan of every organisation, if this process holds the lease.
 pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), PlannerError> {
     Planner::new(holder).round(shared).await.map(drop)
 }
@@ -100,18 +103,20 @@ impl Planner {
         Self { holder, planned: BTreeMap::new() }
     }
 
-    /// Plans what is due in every organisation, if this process holds the lease. Returns how many
-    /// sets it signed.
+    /// Plans pending changes for every organisation, if this process holds the lease. Returns the
+    /// number of sets signed.
     pub async fn round(&mut self, shared: &Shared) -> Result<usize, PlannerError> {
         let mut tx = shared.store.begin().await?;
         let lease = PLANNER.lease(&mut tx, self.holder).await?;
         tx.commit().await?;
         let Some(lease) = lease else { return Ok(0) };
+
         let mut tx = shared.store.read().await?;
         let everyone = organisations::ids(&mut tx).await?;
         drop(tx);
+
         let began = clock::monotonic();
-        // A failure in one organisation does not stop the others. The first failure is returned.
+        // Continue with the other organisations after an error, and return the first error.
         let (mut signed, mut failed) = (0, Ok(()));
         for organisation_id in everyone {
             match self.organisation(shared, &lease, organisation_id).await {
@@ -123,6 +128,7 @@ impl Planner {
                 Err(error) => failed = failed.and(Err(error)),
             }
         }
+
         shared.metrics.planner_duration_seconds.observe(began.elapsed().as_secs_f64());
         failed.map(|()| signed)
     }
@@ -145,6 +151,7 @@ impl Planner {
             if changed.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
         let counts = (changed.len(), usize::try_from(count).unwrap_or(usize::MAX));
         drop(tx);
+
         let site = Site { shared, lease, organisation_id, fleet: &fleet };
         let mut signed = 0;
         for some in changed.chunks(PLANNED_MONITORS) {
@@ -155,9 +162,10 @@ impl Planner {
         if changed.len() as i64 == PLANNED_CHANGES {
             shared.wake.planner.notify_one();
         }
+
         let planned = Planned::of(lease, &fleet, now);
         if !self.planned.get(&organisation_id).is_some_and(|last| last.is_good_for(&planned)) {
-            // If this fails half-way, the next round starts again.
+            // Clear the state first, so that the next run starts over if this replan fails partway.
             self.planned.remove(&organisation_id);
             let monitors =
                 monitors::count(&mut shared.store.read().await?, organisation_id).await?;
@@ -168,6 +176,7 @@ impl Planner {
             signed += sets;
             self.planned.insert(organisation_id, Planned { monitors, ..planned });
         }
+
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let old = now - RENEW_AFTER_MS;
@@ -181,19 +190,21 @@ impl Planner {
     }
 }
 
-/// Plans all monitors, some at a time.
+/// Plans all of an organisation's monitors in batches.
 async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
     let (mut after, mut signed) = (MonitorId::nil(), 0);
     let count = usize::try_from(count).unwrap_or(usize::MAX);
     let mut renewed = clock::monotonic();
     loop {
-        // Steps that change nothing do not renew the lease. Another replica would take it, and begin again.
+        // Renew the lease explicitly, because batches without changes don't. If it expired, another
+        // replica would take over and restart the replan.
         if renewed.elapsed() >= RENEW_LEASE_AFTER {
             if !site.renew_lease().await? {
                 return Ok(None);
             }
             renewed = clock::monotonic();
         }
+
         let mut tx = site.shared.store.read().await?;
         let limit = PLANNED_MONITORS as i64;
         let ids = assignments::ids_after(&mut tx, site.organisation_id, after, limit).await?;
@@ -212,7 +223,8 @@ impl Planned {
         Self { fence: lease.fence, regions: fleet.regions.clone(), agents, at, monitors: 0 }
     }
 
-    /// Whether the last complete plan is still valid. It is not if the clock was set back.
+    /// Returns `true` if this full plan is recent and the fleet and lease are unchanged. The plan
+    /// is also invalid if the clock has gone backwards.
     fn is_good_for(&self, now: &Self) -> bool {
         (self.at..self.at + EVERYTHING_MS.max(self.monitors * EACH_MONITOR_MS)).contains(&now.at)
             && (self.fence, &self.regions, &self.agents) == (now.fence, &now.regions, &now.agents)

@@ -1,23 +1,25 @@
-//! Decides how long the planner waits while monitors keep changing.
+//! Debounces the planner while monitors keep changing.
 //!
-//! Each round that signs sets sends new ones to all agents concerned. A single change is planned at
-//! once. In a series of changes, the later ones are collected and reach agents together.
+//! Every run that signs sets pushes them to all affected agents. A single change is planned
+//! immediately, but later changes in a rapid series are batched so that they reach agents together.
 
 use std::time::{Duration, Instant};
 
-/// The first pause and the longest.
+/// Initial and maximum delay between planner runs.
 const REST: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
 
-/// The pause after the last round.
+/// Computes the delay before the next planner run.
 #[derive(Debug, Default)]
 pub(super) struct Pace {
-    /// When the last round that signed sets ended, and how long to wait after it.
+    /// When the last run that signed sets finished, and the delay to apply after it.
     last: Option<(Instant, Duration)>,
 }
 
 impl Pace {
-    /// How long the next round must wait at `now`. Each round reads all agents, and each agent that
-    /// connects asks for a round. So a large fleet waits a millisecond for each agent.
+    /// Returns how long to wait before the next run.
+    ///
+    /// The minimum is one millisecond per agent, because every run loads all agents and every agent
+    /// that connects triggers a run.
     pub(super) fn rest(&self, now: Instant, agents: usize) -> Duration {
         let least = Duration::from_millis(agents as u64).min(REST.1);
         self.last.map_or(least, |(ended, rest)| {
@@ -25,13 +27,14 @@ impl Pace {
         })
     }
 
-    /// Notes that a round ended at `now`.
+    /// Records that a run finished at `now`.
     pub(super) fn note(&mut self, signed: bool, now: Instant) {
         if !signed {
             return;
         }
+
         let rest = match self.last {
-            // The last such round was a moment ago, so changes keep coming.
+            // Sets were also signed very recently, so back off while changes keep arriving.
             Some((ended, rest)) if now.saturating_duration_since(ended) < 2 * REST.1 => {
                 (2 * rest).min(REST.1)
             }
@@ -58,11 +61,13 @@ mod tests {
             pace.note(true, now);
         }
         assert_eq!(rests, [0, 100, 200, 400, 800, 1_000]);
+
         now += Duration::from_secs(5);
         assert_eq!(pace.rest(now, 0), Duration::ZERO);
         assert_eq!(pace.rest(now, 5_000), REST.1);
         pace.note(true, now);
         assert_eq!(pace.rest(now, 0), REST.0, "a new burst begins from the start");
+
         let last = pace.last;
         pace.note(false, now + REST.0);
         assert_eq!(pace.last, last, "a round without a new set costs agents nothing");

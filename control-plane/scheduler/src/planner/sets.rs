@@ -1,5 +1,5 @@
-//! Builds and signs an agent's set. A change encodes, encrypts and stores only the part that holds
-//! it.
+//! Builds and signs an agent's assignment set. Only the parts that contain a change are re-encoded,
+//! encrypted and stored.
 
 use bytes::Bytes;
 use hyperverge_control_base::keys::{KeyKind, Keys};
@@ -19,10 +19,10 @@ use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// How long an agent may work from a set.
+/// How long an agent may keep running an assignment set, in milliseconds.
 const LIFETIME_MS: u64 = 24 * 3_600_000;
 
-/// Why a set cannot be built.
+/// An error from building an assignment set.
 #[derive(Debug, thiserror::Error)]
 pub enum SetError {
     #[error("a database operation failed")]
@@ -39,7 +39,7 @@ pub enum SetError {
     TooLarge { agent: String },
 }
 
-/// What is needed to build the sets of an organisation's agents.
+/// Builds and signs the assignment sets for an organisation's agents.
 pub(super) struct Signer<'a> {
     pub(super) keys: &'a Keys,
     pub(super) organisation_id: OrganisationId,
@@ -49,7 +49,8 @@ pub(super) struct Signer<'a> {
 
 type Hash = [u8; 32];
 
-/// The parts of a set: where they are cut, the hash of each, and the contents of changed ones.
+/// The parts of an assignment set: their boundaries, their hashes, and the payloads of any changed
+/// parts.
 #[derive(Default)]
 struct Parts {
     layout: Layout,
@@ -58,8 +59,8 @@ struct Parts {
 }
 
 impl Signer<'_> {
-    /// Signs a new set after the agent's assignments of the `touched` monitors changed. Returns
-    /// false if a newer set is stored.
+    /// Signs a new set that reflects the agent's assignments for `changed_monitors`. Returns
+    /// `false` if a newer set is already stored.
     pub(super) async fn renew(
         &self,
         tx: &mut Tx,
@@ -78,7 +79,9 @@ impl Signer<'_> {
         if parts.hashes.len() > limits::SET_PARTS {
             return Err(SetError::TooLarge { agent: agent.id.clone() });
         }
-        // Read before the signature, so that a rotation in between leads to another set.
+
+        // Read the active keys before signing, so that a concurrent key rotation triggers another
+        // set.
         let active = self.keys.active(KeyKind::Assignment);
         let head = self.sign(agent, &parts, version)?;
         let changed = &parts.changed;
@@ -107,7 +110,7 @@ impl Signer<'_> {
         Ok(parts)
     }
 
-    /// Builds all parts again.
+    /// Rebuilds all of the set's parts from scratch.
     async fn make(&self, tx: &mut Tx, agent: &FleetAgent) -> Result<Parts, SetError> {
         let mut parts = Parts::default();
         let assigned = self.assigned(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
@@ -136,12 +139,15 @@ impl Signer<'_> {
             .parse()
             .map_err(|source| SetError::AgentId { agent: agent.id.clone(), source })?;
         let region = self.regions.iter().find(|region| region.id == agent.region_id);
-        // Versions rise even if a restored backup lacks the last one.
+        // Base the version on the clock, so that it still increases after restoring a backup that
+        // lacks the latest set.
         let version = self.now.as_millis().max(last + 1);
+
         let key = self.keys.assignment(&agent.trusted_keys).ok_or(SetError::NoKey)?;
         let mut keys = self.keys.public(KeyKind::Assignment);
-        // Another process may have put the next key into use a moment ago.
+        // Always include the signing key, because another process may have only just activated it.
         keys.extend(Some(key.verifying_key()).filter(|signer| !keys.contains(signer)));
+
         let set = wire::AssignmentSet {
             assignment_keys: keys.iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect(),
             agent_id: Bytes::copy_from_slice(id.as_bytes()),
@@ -151,6 +157,7 @@ impl Signer<'_> {
             region: region.map(|region| region.name.clone()).unwrap_or_default(),
             part_hashes: parts.hashes.iter().map(|hash| Bytes::copy_from_slice(hash)).collect(),
         };
+
         let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), &key);
         Ok(SetHead {
             version,
@@ -163,11 +170,10 @@ impl Signer<'_> {
 }
 
 impl Parts {
-    /// The parts of a stored set; `None` if they must be built again.
+    /// Recovers the parts of a stored set, or returns `None` if they must be rebuilt.
     fn stored(head: SetHead) -> Option<Self> {
-        // `issued_at` is 0 if the set must be built again.
-        let layout =
-            Layout::of(head.first_monitors.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
+        // An `issued_at` of zero marks a set that must be rebuilt.
+        let layout = Layout::of(head.first_monitors.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
         let envelope = wire::Envelope::decode(head.envelope.as_slice()).ok()?;
         let set = wire::AssignmentSet::decode(envelope.payload).ok()?;
         let hashes: Vec<Hash> =
@@ -176,7 +182,7 @@ impl Parts {
         is_whole.then_some(Self { layout, hashes, changed: BTreeMap::new() })
     }
 
-    /// Puts assignments into `part`. What would make it larger than `limit` goes into new parts.
+    /// Replaces the contents of `part`, moving assignments beyond `limit` bytes into new parts.
     fn put(&mut self, part: usize, assigned: Vec<(MonitorId, wire::Assignment)>, limit: usize) {
         let sizes: Vec<usize> = assigned.iter().map(size).collect();
         let mut assigned = assigned.into_iter();
@@ -187,6 +193,7 @@ impl Parts {
             let assignments = piece_of.into_iter().map(|(_, assignment)| assignment).collect();
             let payload = wire::AssignmentPart { assignments }.encode_to_vec();
             let hash: Hash = Sha256::digest(&payload).into();
+
             match self.hashes.get_mut(part) {
                 Some(known) if *known == hash => continue,
                 Some(known) => *known = hash,
@@ -197,12 +204,15 @@ impl Parts {
     }
 }
 
-/// The bytes that an assignment adds to its part. The field's tag and length take up to six.
+/// Returns an assignment's encoded size, including up to six bytes for the field's tag and length.
 fn size((_, assignment): &(MonitorId, wire::Assignment)) -> usize {
     assignment.encoded_len() + 6
 }
 
-/// `None` if the secrets cannot be read. The planner logs that, and assigns the monitor to nobody.
+/// Converts an assignment to its wire format.
+///
+/// Returns `None` if the monitor's secrets can't be decrypted. The planner logs this and leaves the
+/// monitor unassigned.
 fn assignment(asked: AssignedMonitor) -> Option<(MonitorId, wire::Assignment)> {
     let spec = asked.spec.ok()?;
     let assignment = wire::Assignment {

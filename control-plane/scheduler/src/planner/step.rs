@@ -1,4 +1,4 @@
-//! Plans some monitors of an organisation, and writes the plan in one short transaction.
+//! Plans a batch of an organisation's monitors, and writes the plan in one short transaction.
 
 use super::sets::Signer;
 use super::{PlannerError, input};
@@ -14,7 +14,7 @@ use hyperverge_control_store::{StoreError, Tx, states};
 use hyperverge_logging::info;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The organisation that is being planned.
+/// Plans assignments for a single organisation.
 pub(super) struct Site<'a> {
     pub(super) shared: &'a Shared,
     pub(super) lease: &'a Lease,
@@ -23,12 +23,14 @@ pub(super) struct Site<'a> {
 }
 
 impl Site<'_> {
-    /// Plans the monitors with these ids, and removes `changed` from the list of unplanned ones. A
-    /// monitor that changes meanwhile stays on the list. Returns how many sets were signed, or
-    /// `None` if the lease was lost.
+    /// Plans the given monitors and removes `changed` from the queue of unplanned monitors. A
+    /// monitor that changes again in the meantime stays queued.
     ///
-    /// First checks are spread as for `together` of the organisation's `monitor_count` monitors. If
-    /// nothing has to change, this only reads.
+    /// First checks are staggered on the basis that `planned_count` of the organisation's
+    /// `monitor_count` monitors are being planned. No write transaction is opened if nothing needs
+    /// to change.
+    ///
+    /// Returns the number of sets signed, or `None` if the lease was lost.
     pub(super) async fn plan(
         &self,
         ids: &[MonitorId],
@@ -44,6 +46,7 @@ impl Site<'_> {
         let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
         let silent = states::up_of(&mut tx, organisation_id, without_votes).await?;
         drop(tx);
+
         if first.is_empty() && silent.is_empty() && changed.is_empty() {
             return Ok(Some(0));
         }
@@ -58,23 +61,28 @@ impl Site<'_> {
         let Self { shared, organisation_id, .. } = *self;
         let group_wait_ms = shared.settings().correlator.group_wait_ms();
         let Some(mut tx) = self.begin().await? else { return Ok(None) };
-        // The wait for this transaction may have taken a while, and slots depend on the time.
+
+        // Plan again, because slots depend on the current time and starting the transaction may
+        // have blocked.
         let now = tx.now().await?;
         let plan = plan(input, now);
         write(&mut tx, organisation_id, &plan, now).await?;
+
         let touched = touched(&plan);
         let signed = self.sign(&mut tx, &touched, now).await?;
         states::reconsider(&mut tx, organisation_id, touched.into_values().flatten().collect())
             .await?;
+
         let without_votes = monitors_without_votes(input, &plan);
         let turned = silence(&mut tx, organisation_id, without_votes, group_wait_ms, now).await?;
         assignments::remove_unplanned(&mut tx, organisation_id, changed).await?;
         tx.commit().await?;
+
         self.tell(&plan, signed, &turned);
         Ok(Some(signed))
     }
 
-    /// Signs the sets of these agents again, each in its own transaction.
+    /// Re-signs the sets of the given agents, each in its own transaction.
     pub(super) async fn renew(&self, due: Vec<String>) -> Result<Option<usize>, PlannerError> {
         let mut signed = 0;
         for agent in due {
@@ -87,13 +95,14 @@ impl Site<'_> {
         Ok(Some(signed))
     }
 
-    /// Returns whether this process still has the lease.
+    /// Renews the lease, returning `false` if it has been lost.
     pub(super) async fn renew_lease(&self) -> Result<bool, StoreError> {
         let Some(tx) = self.begin().await? else { return Ok(false) };
         tx.commit().await.map(|()| true)
     }
 
-    /// Begins a transaction and renews the lease in it. Returns `None` if the lease is lost.
+    /// Starts a transaction and renews the lease within it. Returns `None` if the lease has been
+    /// lost.
     async fn begin(&self) -> Result<Option<Tx>, StoreError> {
         let mut tx = self.shared.store.begin().await?;
         let Lease { holder, fence, .. } = *self.lease;
@@ -122,13 +131,14 @@ impl Site<'_> {
         Ok(signed)
     }
 
-    /// Updates metrics, logs and wakes tasks. Call this after the commit.
+    /// Records metrics, logs the changes and wakes dependent tasks. Call this after the commit.
     fn tell(&self, plan: &Plan, signed: usize, turned: &EvaluationSummary) {
         let Self { shared, organisation_id, .. } = *self;
         turned.count(&shared.metrics);
         if turned.intents > 0 {
             shared.wake.correlator.notify_one();
         }
+
         let assigned = plan.assigns.len() as u64;
         shared.metrics.scheduler_jobs_scheduled_total.inc_by(assigned);
         if !plan.is_empty() || *turned != EvaluationSummary::default() {
@@ -140,7 +150,7 @@ impl Site<'_> {
     }
 }
 
-/// The monitors whose assignments change, by agent.
+/// Returns the monitors whose assignments change, keyed by agent ID.
 fn touched(plan: &Plan) -> BTreeMap<&str, BTreeSet<MonitorId>> {
     let ends = plan.ends.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
     let assigns = plan.assigns.iter().map(|assign| (assign.agent_id.as_str(), assign.monitor_id));
@@ -161,6 +171,7 @@ async fn write(
         plan.ends.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
     assignments::end(tx, organisation_id, &ends, now).await?;
     doubt(tx, organisation_id, plan).await?;
+
     let rows = plan.assigns.iter().map(|assign| assignments::Assignment {
         monitor_id: assign.monitor_id,
         region_id: assign.region_id,
@@ -180,17 +191,14 @@ async fn write(
     assignments::assign(tx, organisation_id, &rows.collect::<Vec<_>>()).await
 }
 
-/// Discards what a distrusted agent saw, so that its successor starts without it.
-async fn doubt(
-    tx: &mut Tx,
-    organisation_id: OrganisationId,
-    plan: &Plan,
-) -> Result<(), StoreError> {
+/// Discards a distrusted agent's observations, so that its replacement starts from a clean state.
+async fn doubt(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Result<(), StoreError> {
     let doubted = plan.ends.iter().filter(|end| end.doubted);
     let places: BTreeSet<_> = doubted.map(|end| (end.monitor_id, end.region_id)).collect();
     if places.is_empty() {
         return Ok(());
     }
+
     let monitors: BTreeSet<MonitorId> = places.iter().map(|(monitor_id, _)| *monitor_id).collect();
     let monitors: Vec<MonitorId> = monitors.into_iter().collect();
     states::lock(tx, organisation_id, monitors.clone()).await?;
@@ -203,8 +211,9 @@ async fn doubt(
     Ok(())
 }
 
-/// Evaluates monitors that too few regions check but that are stored as up. The liveness task would
-/// not find them, because nothing else is stored about them.
+/// Re-evaluates monitors that are stored as up but are checked by too few regions.
+///
+/// The liveness task wouldn't find these monitors, because they have no other stored state.
 async fn silence(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Writes computed records.
+//! Writes recalculated verdict history.
 
 use super::compute::{Computed, Step};
 use super::repair::Repairer;
@@ -8,7 +8,7 @@ use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::record::{self, Claimed};
 use hyperverge_control_store::{StoreError, Tx, incidents, states};
 
-/// Writes the steps of one organisation, which are in the order of their monitors.
+/// Writes one organisation's recalculation steps, which must be sorted by monitor ID.
 pub(super) async fn apply(
     tx: &mut Tx,
     steps: &[(Claimed, Step)],
@@ -17,12 +17,14 @@ pub(super) async fn apply(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
     let Some((Claimed { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
+
     let computed =
         steps.iter().filter(|(_, step)| matches!(step, Step::Computed(_) | Step::Preview(_)));
     states::lock(tx, *organisation_id, computed.map(|(one, _)| one.monitor_id).collect()).await?;
     let now = tx.now().await?;
     let ids = steps.iter().map(|(claimed, _)| claimed.monitor_id).collect();
     let valid = record::still_claimed(tx, *organisation_id, is_upgrade, ids).await?;
+
     let (mut outages, mut records) = (Vec::new(), Vec::new());
     for (claimed, step) in steps {
         let (Step::Computed(computed) | Step::Preview(computed)) = step else { continue };
@@ -34,10 +36,12 @@ pub(super) async fn apply(
         }
     }
     record::write(tx, *organisation_id, &records, now).await?;
+
     let known = record::known_incidents(tx, *organisation_id, &outages).await?;
     let ids = known.values().flatten().map(|incident| incident.id).collect();
     let stored = incidents::these(tx, *organisation_id, ids).await?;
     let stored = &stored.into_iter().map(|incident| (incident.id, incident)).collect();
+
     let (mut complete, mut remainders) = (Vec::new(), Vec::new());
     for (claimed, step) in steps {
         let known = known.get(&claimed.monitor_id).map(Vec::as_slice).unwrap_or_default();
@@ -51,6 +55,7 @@ pub(super) async fn apply(
         if !valid.contains(&claimed.monitor_id) {
             continue;
         }
+
         let mark = claimed.mark;
         let remainder = match step {
             Step::Waits | Step::Preview(_) => Some((mark, mark.retry_at(now))),
@@ -65,6 +70,7 @@ pub(super) async fn apply(
                 mark.remainder(window, rewrite).map(|rest| (rest, due(&rest)))
             }
         };
+
         match step {
             _ if is_upgrade => {}
             _ if remainder.is_none() => complete.push((claimed.monitor_id, Timestamp::MAX)),
@@ -75,6 +81,7 @@ pub(super) async fn apply(
         }
         remainders.push((claimed.monitor_id, remainder));
     }
+
     record::finish(tx, *organisation_id, is_upgrade, &remainders).await?;
     summary.intents += record::release_ends(tx, *organisation_id, &complete).await? as usize;
     Ok(summary)

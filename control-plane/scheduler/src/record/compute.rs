@@ -1,4 +1,5 @@
-//! Computes the next part of some monitors' records, from one snapshot of the database.
+//! Recalculates the next segment of verdict history for a batch of monitors, from a single database
+//! snapshot.
 
 use super::parts::{Part, choose};
 use hyperverge_control_core::history::{History, Revision};
@@ -13,27 +14,32 @@ use hyperverge_control_store::{StoreError, Tx, states, uptime};
 use std::ops::Range;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-/// How long a mark waits at most while failures are scattered, ms. The next checks may show that
-/// the outages among them belong to a rate, and need no incidents of their own.
+/// Maximum time to defer recalculation while a monitor fails intermittently.
+///
+/// Later checks may show that its short outages are part of an elevated failure rate, and don't
+/// need separate incidents.
 const DOUBT_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
 
-/// What became of a mark.
+/// The result of trying to recalculate a monitor's invalidated history.
 #[derive(Debug)]
 pub(super) enum Step {
-    /// Its results are not complete yet.
+    /// Not all of the required results have arrived yet.
     Waits,
-    /// Nothing can be computed: the monitor is a job, or has no stored results.
+    /// There is nothing to recalculate, because this is a heartbeat monitor or it has no stored
+    /// results.
     Empty,
     Computed(Box<Computed>),
-    /// Computed from incomplete results, only for the span of an incident whose end must be sent.
+    /// Calculated from incomplete results, and used only to correct the duration of an incident
+    /// whose recovery notification is due.
     Preview(Box<Computed>),
 }
 
-/// A part of a record.
+/// A recalculated segment of a monitor's verdict history.
 #[derive(Debug)]
 pub(super) struct Computed {
     pub(super) window: Window,
-    /// The time that `rewrite` is about. For a failure rate, it begins before the window.
+    /// The time range that `rewrite` covers. With an elevated failure rate, this starts before
+    /// `window`.
     pub(super) written: Range<Timestamp>,
     pub(super) rewrite: Rewrite,
     pub(super) outages: Vec<Outage>,
@@ -41,7 +47,7 @@ pub(super) struct Computed {
     pub(super) newest: Revision,
 }
 
-/// Computes the first of these marks, at least one. They belong to one organisation.
+/// Recalculates a non-empty prefix of `claims`, which must all belong to the same organisation.
 pub(super) async fn steps(
     shared: &Shared,
     organisation_id: OrganisationId,
@@ -51,12 +57,14 @@ pub(super) async fn steps(
     let now = tx.now().await?;
     let kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
     let (mut steps, parts) = choose(&mut tx, organisation_id, claimed, kept_from, now).await?;
+
     let (mut scattered, mut plain): (Vec<Part>, Vec<Part>) = read(&mut tx, organisation_id, parts)
         .await?
         .into_iter()
         .partition(|part| may_have_rate(&part.history, &part.stored, part.claimed.mark.cause));
     let ids: Vec<MonitorId> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
     let recent = states::recent(&mut tx, organisation_id, &ids).await?;
+
     scattered.retain_mut(|part| {
         let Claimed { monitor_id, mark, .. } = part.claimed;
         let is_new = mark.cause != Cause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
@@ -65,12 +73,14 @@ pub(super) async fn steps(
             steps.push((part.claimed, Step::Waits));
             return false;
         }
+
         let wide = part.window.widened(&part.history.revisions, part.kept_from, now);
         part.narrow = Some(std::mem::replace(&mut part.window, wide));
         true
     });
     plain.extend(read(&mut tx, organisation_id, scattered).await?);
     drop(tx);
+
     steps.extend(plain.into_iter().map(|part| (part.claimed, compute(part))));
     Ok(steps)
 }
@@ -79,6 +89,7 @@ fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Pa
     let Some(newest) = history.revisions.last().cloned() else { return Step::Empty };
     let mut window = narrow.unwrap_or_else(|| written.clone());
     window.range.end = written.range.end.max(window.range.start + TimeDelta::MILLISECOND);
+
     let Record { changes, mut outages, failures } = record(history, &stored, &written);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
     let rewrite = rewrite(&stored, &changes, &written.range);
@@ -87,7 +98,7 @@ fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Pa
     if is_preview { Step::Preview(computed) } else { Step::Computed(computed) }
 }
 
-/// Adds the checks and the stored verdicts that each part depends on.
+/// Loads the checks and stored verdicts that each segment depends on.
 async fn read(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -99,11 +110,13 @@ async fn read(
     let Some(all) = all.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(parts);
     };
+
     let ids = parts.iter().map(|part| part.claimed.monitor_id).collect();
     let mut stored = uptime::changes(tx, organisation_id, ids, &all).await?;
     let mut windows: Vec<_> =
         parts.iter_mut().map(|it| (it.claimed.monitor_id, &mut it.window)).collect();
     let inputs = record::inputs(tx, organisation_id, &mut windows).await?;
+
     for (part, inputs) in parts.iter_mut().zip(inputs) {
         part.history = History { revisions: std::mem::take(&mut part.history.revisions), ..inputs };
         let range = needed(&part.window);

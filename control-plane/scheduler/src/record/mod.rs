@@ -1,8 +1,8 @@
-//! Computes outdated records again (`hyperverge_control_core::record`).
+//! Recalculates invalidated verdict history, using `hyperverge_control_core::record`.
 //!
-//! A round claims some marks, reads and computes without a lock (`compute.rs`), and writes all
-//! results in one short transaction (`apply.rs`). Records of an older version wait until nothing
-//! else is due.
+//! Each run claims a batch of invalidated monitors, recalculates their history without holding
+//! locks (`compute`), and writes the results in one short transaction (`apply`). History written by
+//! an older version is only recalculated when nothing else is due.
 
 mod apply;
 mod compute;
@@ -21,10 +21,11 @@ use hyperverge_control_store::record::{self, Claimed};
 use hyperverge_control_store::{StoreError, leases};
 use hyperverge_logging::error;
 
-/// Monitors that share their statements.
+/// Maximum number of monitors loaded by each batched query.
 const AT_ONCE: usize = 50;
 
-/// Runs one round, if this process holds the lease. Returns whether it had work.
+/// Recalculates a batch of history if this process holds the lease. Returns `true` if there was any
+/// work.
 pub async fn round(shared: &Shared, holder: ProcessId) -> Result<bool, StoreError> {
     Ok(work(shared, holder).await? != Backlog::Empty)
 }
@@ -57,6 +58,7 @@ pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, 
         summary.add(apply::apply(&mut tx, steps, is_upgrade, wait).await?);
     }
     tx.commit().await?;
+
     summary.count(&shared.metrics);
     if summary.intents > 0 {
         shared.wake.correlator.notify_one();
@@ -64,7 +66,7 @@ pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, 
     Ok(if is_upgrade || summary.intents > 0 { Backlog::Urgent } else { Backlog::CanWait })
 }
 
-/// Computes as many marks as the time of a round allows.
+/// Recalculates as many of the claims as fit within the run's time budget.
 async fn compute_some(
     shared: &Shared,
     claimed: &[Claimed],
@@ -76,7 +78,8 @@ async fn compute_some(
         let organisation_id = first.organisation_id;
         let count = rest.iter().take_while(|it| it.organisation_id == organisation_id).count();
         match compute::steps(shared, organisation_id, &rest[..count.min(at_once)]).await {
-            // One monitor with unreadable data must not stop the others.
+            // Retry one monitor at a time, so that a monitor with unreadable data doesn't block the
+            // others.
             Err(StoreError::Column { .. }) if at_once > 1 => at_once = 1,
             Err(error @ StoreError::Column { .. }) => {
                 let error = telemetry::chain(&error);

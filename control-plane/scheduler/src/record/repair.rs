@@ -1,4 +1,4 @@
-//! Makes the incidents of a monitor follow its computed record.
+//! Corrects a monitor's incidents to match its recalculated verdict history.
 
 use super::compute::Computed;
 use hyperverge_control_base::roles::Role;
@@ -24,7 +24,7 @@ use std::ops::Range;
 pub(super) struct Repairer<'a> {
     pub(super) claimed: &'a Claimed,
     pub(super) computed: &'a Computed,
-    /// The known incidents, as they were before the repairs.
+    /// The existing incidents as they were before any repairs, keyed by ID.
     pub(super) stored: &'a BTreeMap<IncidentId, Incident>,
     pub(super) group_wait_ms: TimeDelta,
     pub(super) now: Timestamp,
@@ -59,7 +59,7 @@ impl<'a> Repairer<'a> {
         Ok(())
     }
 
-    /// Corrects only the spans of incidents that are over.
+    /// Corrects the start and end times of resolved incidents, skipping all other repairs.
     pub(super) async fn repair_ended(
         self,
         tx: &mut Tx,
@@ -83,9 +83,10 @@ impl<'a> Repairer<'a> {
     ) -> Result<(), StoreError> {
         let Claimed { organisation_id, mark, .. } = *self.claimed;
         let Some(incident) = self.stored.get(&id) else { return Ok(()) };
-        if let Some(at) = recovered_at.filter(|_| incident.resolved_at.is_none()) {
-            record::set_recovered(tx, self.claimed, at).await?;
+        if incident.resolved_at.is_none() && let Some(recovery_time) = recovered_at {
+            record::set_recovered(tx, self.claimed, recovery_time).await?;
         }
+
         let span = incident.started_at..recovered_at.unwrap_or(self.now);
         let delay = self.delay(tx, &span).await?;
         let mut outages = self.computed.outages.iter();
@@ -94,8 +95,9 @@ impl<'a> Repairer<'a> {
         else {
             return Ok(());
         };
+
         if mark.cause == Cause::Upgrade {
-            // An older incident only gains its end.
+            // For an incident from before the upgrade, only fill in the recovery time.
             let (started_at, summary) = (incident.started_at, incident.summary.clone());
             let recovered_at = span.recovered_at.filter(|at| *at > started_at);
             span = CorrectedSpan { started_at, recovered_at, summary, event: None, ..span };
@@ -103,11 +105,12 @@ impl<'a> Repairer<'a> {
         record::correct(tx, organisation_id, id, &span, self.now).await
     }
 
-    /// Adds the resolved incident of an outage that the live verdict has missed.
+    /// Creates an already resolved incident for an outage that live evaluation missed.
     async fn add(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
         let Outage { started_at, ended_at, ref worst, end: Some(end), .. } = *outage else {
             return Ok(());
         };
+
         let (spec, span) = (&self.computed.newest.spec, started_at..ended_at.unwrap_or(self.now));
         let delay = self.delay(tx, &span).await?.or(outage.is_news().then_some(Delay::Overtaken));
         let is_deleted =
@@ -118,12 +121,14 @@ impl<'a> Repairer<'a> {
         else {
             return Ok(());
         };
+
         let id = self.write(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
         let incident = incidents::get(tx, self.claimed.organisation_id, id).await?;
         self.write(tx, (Track::Verdict, incident), (resolved, recorded()), ended_at).await.map(drop)
     }
 
-    /// Resolves the open incident, and opens one for `next`. The live verdict goes on with that.
+    /// Resolves the open incident and opens a new incident for `next`, which live evaluation then
+    /// takes over.
     async fn split(
         &mut self,
         tx: &mut Tx,
@@ -138,12 +143,13 @@ impl<'a> Repairer<'a> {
         let Some(ended) = ended_late(spec, &open, (&(at..next.started_at), end), self.now) else {
             return Ok(());
         };
+
         let track = incident.track;
         self.write(tx, (track, Some(incident)), (ended, recorded()), Some(at)).await?;
         self.write(tx, (track, None), (opened, json!(input)), None).await.map(drop)
     }
 
-    /// Writes a change with its evidence, and returns the incident's id.
+    /// Stores an incident change with its evidence, and returns the incident's ID.
     async fn write(
         &mut self,
         tx: &mut Tx,
@@ -159,12 +165,8 @@ impl<'a> Repairer<'a> {
         incidents::record_one(tx, self.claimed.organisation_id, &new, self.now).await
     }
 
-    /// Why the results of `span` came late, if they did.
-    async fn delay(
-        &self,
-        tx: &mut Tx,
-        span: &Range<Timestamp>,
-    ) -> Result<Option<Delay>, StoreError> {
+    /// Returns the reason why the results in `span` arrived late, or `None` if they were on time.
+    async fn delay(&self, tx: &mut Tx, span: &Range<Timestamp>) -> Result<Option<Delay>, StoreError> {
         if self.claimed.mark.cause != Cause::Late {
             return Ok(None);
         }
@@ -174,7 +176,7 @@ impl<'a> Repairer<'a> {
     }
 }
 
-/// The evidence of a change that comes from the record.
+/// Returns the evidence for a change derived from the verdict history.
 fn recorded() -> Value {
     json!({ "recorded": true })
 }

@@ -1,4 +1,4 @@
-//! Gives the open incidents of failing monitors their traces.
+//! Attaches traceroutes to the open incidents of failing monitors.
 
 use crate::limits::TRACE_QUEUE_MS;
 use hyperverge_control_base::clock;
@@ -8,15 +8,16 @@ use hyperverge_control_store::traces::{self, Trace, TraceSource};
 use hyperverge_control_store::{Store, StoreError, Tx, monitors};
 use std::collections::BTreeMap;
 
-/// A trace that an incident lacks.
+/// A traceroute that an incident needs but doesn't have yet.
 struct Need {
     incident_id: IncidentId,
-    /// How many its region has.
+    /// Number of traceroutes that the incident already has from this region.
     number: i64,
     source: TraceSource,
 }
 
-/// Stores what the incidents of these monitors lack. Those of one address share a trace.
+/// Requests the missing traceroutes for the monitors' incidents. Incidents with the same target
+/// address share a traceroute.
 pub(super) async fn ask(
     store: &Store,
     organisation_id: OrganisationId,
@@ -26,12 +27,14 @@ pub(super) async fn ask(
     if needs.is_empty() {
         return Ok(());
     }
+
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let mut recent: BTreeMap<_, Vec<Trace>> = BTreeMap::new();
     for trace in traces::recent(&mut tx, organisation_id, now).await? {
         recent.entry((trace.agent_id.clone(), trace.address.clone())).or_default().push(trace);
     }
+
     for Need { incident_id, number, source } in needs {
         let same = recent.entry((source.agent_id.clone(), source.address.clone())).or_default();
         if let Some(shared) = same.iter().find(|trace| serves(trace.path.end, source.is_failing)) {
@@ -47,7 +50,8 @@ pub(super) async fn ask(
     tx.commit().await
 }
 
-/// Regions that cannot connect come first, because an agent makes few traces at once.
+/// Returns the missing traceroutes, with failing regions first because agents run only a few
+/// traceroutes concurrently.
 async fn needs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -55,11 +59,12 @@ async fn needs(
 ) -> Result<Vec<Need>, StoreError> {
     let now = tx.now().await?;
     let specs = monitors::newest_specs(tx, organisation_id, monitor_ids).await?;
-    let ids: Vec<MonitorId> = specs.iter().filter(|it| is_by_tcp(it.1)).map(|it| *it.0).collect();
+    let ids: Vec<MonitorId> = specs.iter().filter(|(_, spec)| is_by_tcp(spec)).map(|(id, _)| *id).collect();
     let incidents = traces::open_incidents(tx, organisation_id, &ids).await?;
     let sources = traces::sources(tx, organisation_id, ids).await?;
     let incident_ids = incidents.keys().copied().collect();
     let stored = traces::of_incidents(tx, organisation_id, incident_ids, now).await?;
+
     let mut needs = Vec::new();
     for (incident_id, monitor_id) in incidents {
         for source in sources.get(&monitor_id).into_iter().flatten().filter(|it| it.is_online) {
@@ -76,6 +81,7 @@ async fn needs(
             }
         }
     }
+
     needs.sort_by_key(|need| !need.source.is_failing);
     Ok(needs)
 }

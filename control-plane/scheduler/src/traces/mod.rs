@@ -1,6 +1,7 @@
-//! Asks for the route traces of incidents, and signs all orders for traces.
+//! Requests traceroutes for incidents and signs all traceroute orders.
 //!
-//! Nothing waits for this task. A notification names a router only if the trace has ended by then.
+//! Nothing blocks on this task: a notification includes a traceroute only if it has already
+//! finished.
 
 mod incidents;
 
@@ -18,10 +19,11 @@ use hyperverge_protocol::wire::TraceOrder;
 use prost::Message;
 use std::collections::BTreeMap;
 
-/// When each failure was last examined. It only saves work during a long outage.
+/// When each failing monitor was last examined. This is only a cache, which avoids repeated work
+/// during a long outage.
 pub type Examined = BTreeMap<FailingMonitor, Timestamp>;
 
-/// The task, with the monitors that it has examined.
+/// The traceroute task and its cache of examined monitors.
 #[derive(Debug, Default)]
 pub(crate) struct Tracer(Examined);
 
@@ -32,17 +34,17 @@ impl Worker for Tracer {
     }
 }
 
-/// Stores the traces that incidents lack, and signs waiting orders.
+/// Requests any traceroutes that incidents are missing, and signs pending orders.
 pub async fn round(shared: &Shared, examined: &mut Examined) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let failing = traces::failing(&mut tx, TRACE_FAILING).await?;
     drop(tx);
+
     examined.retain(|_, at| now - *at < TRACE_REVIEW_MS);
     let mut due: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for one in failing.into_iter().filter(|one| !examined.contains_key(one)).take(TRACE_MONITORS) {
-        due.entry(one.organisation_id).or_default().push(one);
-    }
+    let unexamined = failing.into_iter().filter(|monitor| !examined.contains_key(monitor)); for monitor in unexamined.take(TRACE_MONITORS) { due.entry(monitor.organisation_id).or_default().push(monitor); }
+
     for (organisation_id, monitors) in due {
         let ids = monitors.iter().map(|one| one.monitor_id).collect();
         incidents::ask(&shared.store, organisation_id, ids).await?;
@@ -60,6 +62,7 @@ async fn sign(shared: &Shared) -> Result<(), ConfirmationError> {
     }
     let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
+
     let mut tx = shared.store.begin().await?;
     let expires_ms = tx.now().await? + TRACE_ORDER_MS;
     for order in &orders {

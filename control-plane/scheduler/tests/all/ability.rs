@@ -1,4 +1,5 @@
-//! A monitor that the agents cannot run yet: it is saved, nobody gets it, and the answer says so.
+//! Tests that a monitor no agent can run is saved but left unassigned, with a warning in the
+//! response.
 
 use crate::replay::ApiScene;
 use hyperverge_test_servers::back_ends::on_both;
@@ -7,7 +8,7 @@ use serde_json::json;
 #[tokio::test]
 async fn an_answer_names_the_regions_whose_agents_are_too_old() {
     on_both(async |store| {
-        // Its agent makes checks of kind http, as those of the first version do.
+        // The fixture's agent only supports basic HTTP checks, like agents from the first release.
         let asked = ApiScene::new(store, 1).await;
         let target = "https://shop.example/";
         let login = json!({ "username": "u", "password": "p" });

@@ -1,4 +1,4 @@
-//! What the newest stored results say that incidents have in common.
+//! Tests for grouping incidents by the common causes found in their latest results.
 
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{Micros, TimeDelta};
@@ -10,7 +10,8 @@ use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
 use serde_json::json;
 
-/// Each region's newest result of this monitor reached `address`, which served `leaf`.
+/// Stores results in which each region most recently reached `address` and was served the
+/// certificate `leaf`.
 async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<u8>) {
     let mut tx = scene.begin().await;
     let now = tx.now().await.unwrap();
@@ -19,6 +20,7 @@ async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<
             wire::TlsDetails { fingerprint: vec![leaf; 32].into(), ..wire::TlsDetails::default() };
         wire::Details { tls: Some(tls), ..wire::Details::default() }.encode_to_vec()
     });
+
     for index in 0..2 {
         let (region_id, agent) = scene.seat(index);
         let origin = Origin {
@@ -29,7 +31,8 @@ async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<
             received_at: now,
             complete_through: None,
         };
-        // The older one reached another place.
+
+        // The older result has a different address, which grouping must ignore.
         let result = |ago: i64, address: &str| NewResult {
             monitor_id: monitor,
             revision: 1,
@@ -81,6 +84,7 @@ async fn one_address_or_one_network_behind_several_names_is_one_cause() {
         ] {
             reached(&scene, monitor, address, None).await;
         }
+
         scene.see(&[a, b, c, d, e], &[0, 1]).await;
         scene.round().await;
         let expected = [
@@ -113,13 +117,16 @@ async fn a_network_of_which_most_is_seen_well_is_no_cause() {
         for (number, monitor) in all.iter().enumerate() {
             reached(&scene, *monitor, &format!("192.0.2.{number}"), None).await;
         }
+
         let mut tx = scene.begin().await;
         scene.saw(&mut tx, &all[2..], &[]).await;
         scene.saw(&mut tx, &all[..2], &[0, 1]).await;
-        // Every region has looked at the others since these began to fail.
+        // Backdate the incidents, so that every region has checked the healthy monitors since the
+        // failures started.
         let sql = "UPDATE incidents SET started_at = started_at - 120000";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
+
         scene.round().await;
         assert_eq!(titles(&scene).await, ["a", "b"]);
     })
@@ -134,10 +141,12 @@ async fn one_certificate_is_a_cause_where_the_failure_is_about_it() {
         for (number, monitor) in [a, b, c, d].into_iter().enumerate() {
             reached(&scene, monitor, &format!("192.0.{number}.7"), Some(0xab)).await;
         }
+
         let mut tx = scene.begin().await;
         scene.saw_fail(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
         scene.saw_fail(&mut tx, &[c, d], &[0, 1], "connect_refused").await;
         tx.commit().await.unwrap();
+
         scene.round().await;
         let expected = ["2 monitors that serve the certificate abababababababab…", "c", "d"];
         assert_eq!(titles(&scene).await, expected);

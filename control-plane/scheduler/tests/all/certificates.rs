@@ -1,4 +1,4 @@
-//! Certificates warn without being asked.
+//! Tests for automatic certificate expiry warnings.
 
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::correlation::Verdict;
@@ -17,7 +17,8 @@ const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
 const NOTHING: [&str; 0] = [];
 
-/// Three checks see a certificate with `left` of its `life` seconds. Returns what is sent then.
+/// Stores three checks of a certificate that expires in `remaining_s` seconds, and returns the
+/// resulting notifications.
 async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) -> Vec<String> {
     let before = scene.outbox().await.len();
     let mut tx = scene.begin().await;
@@ -30,6 +31,7 @@ async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) 
         received_at: now,
         complete_through: None,
     };
+
     let tls =
         TlsDetails { fingerprint: vec![7; 32].into(), lifetime_s: life, ..TlsDetails::default() };
     let details = Details { tls: Some(tls), ..Details::default() }.encode_to_vec();
@@ -45,6 +47,7 @@ async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) 
         details: Some(details.clone()),
         ..NewResult::default()
     };
+
     let rows: Vec<_> = monitors
         .iter()
         .flat_map(|id| (0..3).map(|n| result(*id, now.as_millis() * 1_000 + n)))
@@ -52,6 +55,7 @@ async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) 
     results::insert(&mut tx, &origin, &rows).await.unwrap();
     watched::watch(&mut tx, scene.organisation(), &rows, now).await.unwrap();
     tx.commit().await.unwrap();
+
     for _ in 0..2 {
         certificates::round(&scene.fixture.shared, &mut Default::default()).await.unwrap();
         scene.everything_is_due().await;
@@ -73,6 +77,7 @@ async fn certificate_warns_twice_for_all_its_monitors_and_a_renewal_resolves() {
             scene.monitor("own", "own.example", own).await,
         ];
         scene.see(&all, &[]).await;
+
         assert_eq!(serve(&mut scene, &all, 10 * DAY, 90 * DAY).await, NOTHING);
         assert_eq!(serve(&mut scene, &all, 8 * DAY, 90 * DAY).await, ["hook opened shop"]);
         let (_, warning) = scene.outbox().await.remove(0);
@@ -81,6 +86,7 @@ async fn certificate_warns_twice_for_all_its_monitors_and_a_renewal_resolves() {
         let verdicts =
             states::verdicts(&mut scene.begin().await, scene.organisation(), all.to_vec()).await;
         assert!(verdicts.unwrap().values().all(|state| state.verdict == Verdict::Up));
+
         assert_eq!(serve(&mut scene, &all, 3 * DAY, 90 * DAY).await, NOTHING);
         assert_eq!(serve(&mut scene, &all, 36 * HOUR, 90 * DAY).await, ["hook widened shop"]);
         assert_eq!(serve(&mut scene, &all, HOUR, 90 * DAY).await, NOTHING);
@@ -114,8 +120,10 @@ async fn upgraded_installation_warns_only_after_its_switch() {
             .await
             .unwrap();
         tx.commit().await.unwrap();
+
         let shop = [scene.monitor("shop", "shop.example", json!({})).await];
         assert_eq!(serve(&mut scene, &shop, DAY, 90 * DAY).await, NOTHING);
+
         let mut settings = Settings::default();
         settings.certificates.is_set = true;
         scene.fixture.shared.change_settings(settings);

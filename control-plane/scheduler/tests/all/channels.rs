@@ -1,4 +1,4 @@
-//! A channel that keeps failing cannot say so: the others do.
+//! Tests that a persistently failing channel is reported through the other channels.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ProcessId;
@@ -9,7 +9,7 @@ use hyperverge_control_store::{Store, params};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 
-/// Lets `hook` fail since so many ms, or never.
+/// Marks the `hook` channel as having failed for the given time, or as healthy with `None`.
 async fn fails(scene: &Scene, since: Option<Timestamp>) {
     const SQL: &str = "UPDATE channels SET failing_since = $1 WHERE name = 'hook'";
     let mut tx = scene.begin().await;
@@ -28,11 +28,13 @@ async fn notified(scene: &mut Scene, holder: ProcessId) -> Vec<(String, NoticeKi
 
 async fn story(store: Store) {
     let mut scene = Scene::new(store, 1).await;
-    // `hook` is the only default one, so whatever else there is takes its place.
+    // `hook` is the only default channel, so notifications about it fall back to any other channel.
     scene.channel("other", false).await;
     let holder = clock::new_id();
+
     fails(&scene, Some(Timestamp::from_millis(60_000))).await;
     assert_eq!(notified(&mut scene, holder).await, [], "receivers restart");
+
     fails(&scene, Some(Timestamp::from_millis(400_000))).await;
     let opened = ("other".to_owned(), NoticeKind::Opened);
     assert_eq!(notified(&mut scene, holder).await, std::slice::from_ref(&opened));
@@ -41,6 +43,7 @@ async fn story(store: Store) {
         notice.summary.starts_with("the channel hook has accepted no notification for 6m"),
         "{notice:?}"
     );
+
     fails(&scene, None).await;
     let resolved = ("other".to_owned(), NoticeKind::Resolved);
     assert_eq!(notified(&mut scene, holder).await, [opened, resolved]);

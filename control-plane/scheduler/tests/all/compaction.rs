@@ -1,4 +1,4 @@
-//! Older checks are packed, and reading them gives the same results.
+//! Tests that compacting older checks doesn't change query results.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{MonitorId, RegionId};
@@ -19,7 +19,7 @@ use uuid::Uuid;
 const HOUR_US: Micros = Micros::from_micros(3_600_000_000);
 const DAY_US: Micros = HOUR_US.saturating_mul(24);
 
-/// A monitor with a check every minute until now.
+/// A fixture with a monitor that has been checked every minute up to the current time.
 struct Watched {
     fixture: Fixture,
     monitor: MonitorId,
@@ -41,7 +41,7 @@ impl Watched {
         watched
     }
 
-    /// Stores checks that were due so many minutes ago. How many were new.
+    /// Stores a check for each offset in `minutes_ago`, and returns how many were new.
     async fn arrive(&self, minutes_ago: &[i64]) -> u64 {
         let rows: Vec<NewResult> = minutes_ago.iter().map(|ago| self.check(*ago)).collect();
         let mut tx = self.fixture.shared.store.begin().await.unwrap();
@@ -77,14 +77,14 @@ impl Watched {
     async fn compact(&self) {
         let mut tx = self.fixture.shared.store.begin().await.unwrap();
         tx.execute("UPDATE leases SET held_until = 0", params![]).await.unwrap();
-        // Its turn is now, not in hours.
+        // Make the series due for compaction immediately.
         tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
         tx.commit().await.unwrap();
         let (holder, progress) = (clock::new_id(), Mutex::new(Progress::default()));
         while compaction::round(&self.fixture.shared, holder, &progress).await.unwrap() {}
     }
 
-    /// Everything that the list of results shows, by pages.
+    /// Returns all of the monitor's results, fetched page by page.
     async fn listed(&self) -> Vec<StoredResult> {
         let mut tx = self.fixture.shared.store.read().await.unwrap();
         let (mut seen, mut before) = (Vec::new(), None);
@@ -98,7 +98,7 @@ impl Watched {
         }
     }
 
-    /// The pages of a search for failures.
+    /// Searches for failed checks and returns each page of results.
     async fn failures(&self, limit: usize) -> Vec<Vec<StoredResult>> {
         let mut tx = self.fixture.shared.store.read().await.unwrap();
         let (organisation, outcomes) = (self.fixture.organisation, Outcomes::of([Outcome::Fail]));
@@ -139,7 +139,7 @@ fn described(results: &[StoredResult]) -> Vec<(TimestampMicros, i64, Option<&str
 async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
     on_both(async |store| {
         let watched = Watched::new(store, 3).await;
-        // One success a day for 250 days, and a failure before them.
+        // Store a failure, followed by one success per day for 250 days.
         let days: Vec<i64> = (1..=250).map(|day| day * 1_440).chain([250 * 1_440 + 7]).collect();
         watched.arrive(&days).await;
         let mut expected = watched.listed().await;
@@ -163,6 +163,7 @@ async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
         }
         tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old.end()]).await.unwrap();
         tx.commit().await.unwrap();
+
         let pages = watched.failures(3).await;
         assert_eq!(described(&pages.concat()), described(&expected));
         assert!(pages[..pages.len() - 1].iter().any(Vec::is_empty), "a page has limited work");
@@ -176,11 +177,13 @@ async fn results_read_the_same_before_and_after() {
         let watched = Watched::new(store, 50).await;
         let before = watched.listed().await;
         assert_eq!(before.len(), 3_000);
+
         watched.compact().await;
         assert!(watched.count("checks").await <= 62, "only the last hour is left as rows");
         assert!(watched.count("segments").await >= 2);
         let after = watched.listed().await;
         assert_eq!(described(&after), described(&before));
+
         let mut tx = watched.fixture.shared.store.read().await.unwrap();
         let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
         let range = watched.now_us - 30 * HOUR_US..=watched.now_us;
@@ -201,7 +204,8 @@ async fn a_late_result_finds_its_day_and_a_second_copy_is_not_shown() {
         watched.compact().await;
         let before = watched.listed().await.len();
         assert_eq!(watched.arrive(&missing).await, 100);
-        // These are packed already: whichever way a copy came, there is one.
+
+        // These checks are already compacted, so inserting them again must not produce duplicates.
         watched.arrive(&[1_000, 1_001]).await;
         assert_eq!(watched.listed().await.len(), before + 100);
         watched.compact().await;
@@ -230,7 +234,7 @@ async fn what_is_older_than_the_retention_goes() {
     .await;
 }
 
-/// Puts what is packed and what are rows into the table of older versions.
+/// Inserts one result per minute into the legacy `results` table.
 async fn as_older_version(tx: &mut Tx, watched: &Watched, minutes: i64) {
     const SQL: &str = "INSERT INTO results (organisation_id, monitor_id, region_id, revision, slot,
             burst_id, burst_index, agent_id, lane, batch_number, due_us, started_us, ended_us,
@@ -266,6 +270,7 @@ async fn results_of_an_older_version_are_read_and_converted() {
         tx.commit().await.unwrap();
         let before = watched.listed().await;
         assert_eq!(before.len(), 2_500);
+
         let (holder, progress) = (clock::new_id(), Mutex::new(Progress::default()));
         assert!(compaction::round(&watched.fixture.shared, holder, &progress).await.unwrap());
         assert_eq!(described(&watched.listed().await), described(&before), "in the middle of it");

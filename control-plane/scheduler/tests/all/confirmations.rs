@@ -1,4 +1,4 @@
-//! Orders of bursts are signed once, by whichever scheduler comes first.
+//! Tests that confirmation orders are signed exactly once, by whichever scheduler runs first.
 
 use bytes::Bytes;
 use hyperverge_control_base::clock;

@@ -1,4 +1,5 @@
-//! What waits becomes notices: each action of a plan through the store, once.
+//! Tests that the correlator turns pending intents into notifications, storing each planned action
+//! exactly once.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
@@ -26,6 +27,7 @@ async fn unrelated_incidents_notify_one_by_one_until_resolved() {
         let own = json!({ "notify": ["payments"], "policy": { "quorum": "any" } });
         let one = scene.monitor("one", "one.example", own).await;
         let two = scene.monitor("two", "two.example", json!({})).await;
+
         scene.see(&[one], &[0]).await;
         scene.see(&[two], &[0, 1]).await;
         scene.round().await;
@@ -117,6 +119,7 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         let two = scene.monitor("two", "edge.example", shop.clone()).await;
         scene.see(&[one, two], &[0]).await;
         scene.round().await;
+
         let notified = scene.outbox().await;
         let mut channels: Vec<&str> =
             notified.iter().map(|(channel, _)| channel.as_str()).collect();
@@ -130,7 +133,8 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         assert_eq!((lead.group_id, member.group_id), (Some(group.id), Some(group.id)));
         assert!(lead.paged && member.paged);
 
-        // A late member with a new channel does not wait. Earlier channels get an update after a minute.
+        // When a member joins later, its new channel is notified immediately. Channels that were
+        // already notified get an update after a minute.
         scene.channel("late", false).await;
         let late = json!({ "notify": ["late", "hook"] });
         let three = scene.monitor("three", "edge.example", late).await;
@@ -147,7 +151,8 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         assert_eq!((notified[2].1.incident_id, grown.count), (lead.id, 3));
         assert_eq!(grown.title, "3 monitors on the host edge.example");
 
-        // The lead is over first; the end is told once, when all of it is over.
+        // The lead incident resolves first, but the recovery is only notified once all members have
+        // resolved.
         scene.see(&[one], &[]).await;
         scene.round().await;
         assert_eq!(scene.outbox().await.len(), 4);
@@ -176,6 +181,7 @@ async fn the_evidence_of_a_notice_decides_the_same_again() {
         let other = scene.monitor("other", "other.example", json!({})).await;
         scene.see(&[one, two, other], &[0, 1]).await;
         scene.round().await;
+
         let lead = scene.incident("one").await;
         let timeline = scene.timeline(lead.id).await;
         let evidence = &timeline.iter().find(|(kind, ..)| kind == "paged").unwrap().2;
@@ -196,6 +202,7 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
             "policy": { "recover_after": 1 } });
         let gateway = scene.monitor("gateway", "gateway.example", json!({})).await;
         let child = scene.monitor("child", "child.example", quick).await;
+
         scene.see(&[gateway, child], &[0]).await;
         scene.round().await;
         let notified = scene.outbox().await;
@@ -209,15 +216,17 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
             held.map(|(_, summary, _)| summary).collect::<Vec<_>>()
         };
         assert_eq!(reasons().await.len(), 1);
+
         scene.see(&[gateway], &[]).await;
         let mut tx = scene.begin().await;
-        // It came back long enough ago for the child to have looked again.
+        // Backdate the parent's recovery, so that the child has been checked again since.
         let sql = "UPDATE incidents SET resolved_at = started_at WHERE subject_id = $1";
         tx.execute(sql, params![gateway.to_string()]).await.unwrap();
-        // The gateway was checked since the child began to fail.
+        // Backdate the child's failure, so that the parent has been checked since it started.
         let sql = "UPDATE incidents SET started_at = started_at - 90000 WHERE subject_id = $1";
         tx.execute(sql, params![child.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
+
         scene.see(&[child], &[0]).await;
         scene.everything_is_due().await;
         scene.round().await;
@@ -262,6 +271,7 @@ async fn silence_that_begins_after_an_outage_does_not_hide_it() {
         let brief = scene.monitor("brief", "brief.example", json!({})).await;
         scene.see(&[brief], &[0]).await;
         scene.see(&[brief], &[]).await;
+
         let mut tx = scene.begin().await;
         let sql = "UPDATE incidents SET started_at = started_at - 70000, recovered_at = resolved_at - 60000";
         tx.execute(sql, params![]).await.unwrap();
@@ -289,6 +299,7 @@ async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing
         let timeline = scene.timeline(incident.id).await;
         let held: Vec<_> = timeline.iter().filter(|(kind, ..)| kind == "held").collect();
         assert_eq!(held.len(), 1, "{held:?}");
+
         let mut tx = scene.begin().await;
         let sql = "SELECT due_at FROM page_intents";
         let row = tx.fetch_optional(sql, params![]).await.unwrap().unwrap();
@@ -297,6 +308,7 @@ async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing
             row.get::<Timestamp>("due_at").unwrap() <= now + paging::RECHECK_MS,
             "looked at again soon"
         );
+
         stored.suppression.ends_at = now;
         SILENCES.update(&mut tx, scene.organisation(), &stored).await.unwrap();
         tx.commit().await.unwrap();
@@ -313,12 +325,14 @@ async fn votes_that_grew_old_while_nobody_looked_page_nobody() {
         let mut scene = Scene::new(store, 1).await;
         let old = scene.monitor("old", "old.example", json!({})).await;
         scene.see(&[old], &[0]).await;
+
         let mut tx = scene.begin().await;
         let ago = "UPDATE agents SET complete_through = complete_through - 3600000";
         tx.execute(ago, params![]).await.unwrap();
         let ago = "UPDATE region_states SET observed_at = observed_at - 3600000";
         tx.execute(ago, params![]).await.unwrap();
         tx.commit().await.unwrap();
+
         scene.round().await;
         assert!(scene.outbox().await.is_empty());
         let incident = scene.incident("old").await;
@@ -333,6 +347,7 @@ async fn a_lost_lease_writes_nothing() {
         let mut scene = Scene::new(store, 1).await;
         let one = scene.monitor("one", "one.example", json!({})).await;
         scene.see(&[one], &[0]).await;
+
         let mut tx = scene.begin().await;
         let (organisation, other) = (scene.organisation(), clock::new_id());
         let lease =
@@ -342,7 +357,8 @@ async fn a_lost_lease_writes_nothing() {
         tx.commit().await.unwrap();
         scene.round().await;
         assert!(scene.outbox().await.is_empty());
-        // One that believed it held the lease until it was taken over finds out inside.
+
+        // A correlator whose lease has been taken over detects this inside its transaction.
         let mut tx = scene.begin().await;
         leases::release(&mut tx, lease.holder).await.unwrap();
         let successor = clock::new_id();
@@ -360,6 +376,7 @@ async fn a_lost_lease_writes_nothing() {
         correlator::settle(&scene.fixture.shared, &lease, true).await.unwrap();
         assert!(scene.outbox().await.is_empty());
         assert_eq!(scene.incident("one").await.last_event, 1);
+
         correlator::settle(&scene.fixture.shared, &newer, true).await.unwrap();
         assert_eq!(scene.outbox().await.len(), 1);
     })
@@ -373,7 +390,9 @@ async fn a_crash_before_the_commit_leaves_nothing_half() {
         let one = scene.monitor("one", "edge.example", json!({})).await;
         let two = scene.monitor("two", "edge.example", json!({})).await;
         scene.see(&[one, two], &[0]).await;
-        // The last statement of the transaction fails: everything before it is undone.
+
+        // Make the transaction's last statement fail, so that all earlier statements are rolled
+        // back.
         let mut tx = scene.begin().await;
         let sql = "ALTER TABLE page_intents RENAME COLUMN outcome TO result";
         tx.execute(sql, params![]).await.unwrap();
@@ -384,6 +403,7 @@ async fn a_crash_before_the_commit_leaves_nothing_half() {
         for incident in scene.incidents().await {
             assert!(incident.group_id.is_none() && !incident.paged && incident.last_event == 1);
         }
+
         let mut tx = scene.begin().await;
         assert!(groups::open(&mut tx, scene.organisation(), 9).await.unwrap().is_empty());
         let sql = "ALTER TABLE page_intents RENAME COLUMN result TO outcome";
@@ -407,6 +427,7 @@ async fn a_shared_upstream_with_2800_monitors_is_one_notice() {
         }
         scene.saw(&mut tx, &all, &[0]).await;
         tx.commit().await.unwrap();
+
         scene.round().await;
         let notified = scene.outbox().await;
         assert_eq!(notified.len(), 1, "one page");
@@ -416,6 +437,7 @@ async fn a_shared_upstream_with_2800_monitors_is_one_notice() {
         let groups = groups::page(&mut tx, scene.organisation(), None, None, 9).await.unwrap();
         assert_eq!(groups.len(), 1, "one group");
         drop(tx);
+
         let seconds = scene.fixture.shared.metrics.correlator_duration_seconds.get_sample_sum();
         eprintln!("2,800 incidents of one cause were judged in {seconds:.2} s");
         assert!(

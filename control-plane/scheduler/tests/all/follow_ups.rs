@@ -1,4 +1,4 @@
-//! Escalation, reminders, the hours of routes, and what each channel of a group hears.
+//! Tests for escalations, reminders, route schedules, and per-channel group notifications.
 
 use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
@@ -14,7 +14,7 @@ const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const NOTHING: [&str; 0] = [];
 
 impl ApiScene {
-    /// Lets time pass, and returns what is sent then.
+    /// Advances time and returns the notifications sent as a result.
     pub(super) async fn after(&mut self, ms: TimeDelta) -> Vec<String> {
         let before = self.scene.outbox().await.len();
         self.scene.time_passes(ms).await;
@@ -65,6 +65,7 @@ async fn each_step_is_taken_once_and_hears_the_end() {
         assert_eq!(asked.after(MINUTE).await, ["lead opened shop"]);
         assert_eq!(asked.after(10 * MINUTE).await, ["lead reminder shop", "boss opened shop"]);
         assert_eq!(asked.after(600 * MINUTE).await, NOTHING);
+
         asked.scene.see(&[shop], &[]).await;
         assert_eq!(
             asked.after(TimeDelta::ZERO).await,
@@ -84,6 +85,7 @@ async fn backtest_counts_an_escalated_outage_as_notified_once() {
         }
         asked.scene.see(&[shop], &[]).await;
         asked.after(TimeDelta::ZERO).await;
+
         let mut tx = asked.scene.begin().await;
         let (organisation_id, until) = (asked.scene.organisation(), tx.now().await.unwrap());
         let span = Span { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
@@ -101,14 +103,17 @@ async fn silence_pauses_the_steps_and_acknowledging_stops_them() {
         asked.failing("shop", json!({})).await;
         asked.after(TimeDelta::ZERO).await;
         asked.after(4 * MINUTE).await;
+
         let ends_at = at(clock::wall_ms() + 30 * MINUTE);
         let silence =
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
         asked.post("silences", silence).await;
-        // The silence moves into the past, where the monitor must have existed.
+        // Advancing time shifts the silence into the past, so backdate the monitor to exist by
+        // then.
         let mut tx = asked.scene.begin().await;
         tx.execute("UPDATE monitor_revisions SET created_at = 0", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
+
         assert_eq!(asked.after(29 * MINUTE).await, NOTHING);
         assert_eq!(asked.after(6 * MINUTE).await, NOTHING, "9 minutes outside the silence");
         assert_eq!(asked.after(2 * MINUTE).await, ["lead opened shop"]);
@@ -126,11 +131,13 @@ async fn only_the_channel_that_asks_is_reminded_until_the_group_is_acknowledged(
         let channel =
             json!({ "name": "mail", "kind": "email", "config": config, "remind_every": "1m" });
         asked.post("channels", channel).await;
+
         let first = asked.failing("first", json!({})).await;
         asked.failing("second", json!({})).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await.len(), 2);
         assert_eq!(asked.after(MINUTE / 2).await, NOTHING);
         assert_eq!(asked.after(MINUTE / 2).await, ["mail reminder first"]);
+
         asked.scene.see(&[first], &[]).await;
         assert_eq!(asked.after(MINUTE).await, ["mail reminder second"]);
         let lead = asked.scene.outbox().await.pop().unwrap().1.incident_id;
@@ -150,6 +157,7 @@ async fn route_applies_only_in_its_hours_and_then_hears_what_goes_on() {
             let time = |offset: i64| format!("{}:00", (hour + offset) % 24);
             json!([{ "from": time(from), "until": time(until), "time_zone": "UTC" }])
         };
+
         for name in ["later", "present"] {
             asked.scene.channel(name, false).await;
         }
@@ -158,6 +166,7 @@ async fn route_applies_only_in_its_hours_and_then_hears_what_goes_on() {
             .await;
         asked.failing("shop", json!({})).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
+
         asked
             .post(
                 "routes",
@@ -180,6 +189,7 @@ async fn team_hears_the_end_of_its_own_members() {
             asked.after(TimeDelta::ZERO).await,
             ["hook opened shop", "search opened search"]
         );
+
         asked.scene.see(&[search], &[]).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING, "the others may recover too");
         assert_eq!(asked.after(2 * MINUTE).await, ["search resolved search"]);
@@ -199,6 +209,7 @@ async fn alertmanager_gets_each_member_with_its_labels_and_its_own_end() {
         asked
             .post("channels", json!({ "name": "am", "kind": "alertmanager", "config": config }))
             .await;
+
         let shop = asked.failing("shop", json!({ "labels": { "team": "a" } })).await;
         let search = asked.failing("search", json!({ "labels": { "team": "b" } })).await;
         assert_eq!(
@@ -207,6 +218,7 @@ async fn alertmanager_gets_each_member_with_its_labels_and_its_own_end() {
         );
         let (_, last) = asked.scene.outbox().await.pop().unwrap();
         assert_eq!((last.kind, &*last.labels["team"], last.group), (NoticeKind::Opened, "b", None));
+
         asked.scene.see(&[shop], &[]).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["am resolved shop"]);
         asked.scene.see(&[search], &[]).await;

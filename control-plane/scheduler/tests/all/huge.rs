@@ -1,4 +1,5 @@
-//! Outages of a thousand monitors, which no single transaction or round of extra checks covers.
+//! Tests for outages of around a thousand monitors, which are too large for a single transaction or
+//! round of rechecks.
 
 use crate::large::{EVERYWHERE, many};
 use crate::replay::{ApiScene, at};
@@ -16,7 +17,7 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-/// With one monitor fewer, it would not be huge.
+/// Creates the smallest outage that exceeds the `HUGE_OUTAGE` threshold.
 async fn huge_outage(store: Store) -> (Scene, Vec<MonitorId>) {
     let scene = Scene::new(store, 3).await;
     let all = many(&scene, "edge", HUGE_OUTAGE / 3 + 1).await;
@@ -123,6 +124,7 @@ async fn silenced_outage_waits_in_all_its_parts() {
         let silence =
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
         asked.post("silences", silence).await;
+
         asked.scene.see(&edge, EVERYWHERE).await;
         asked.scene.round().await;
         assert!(asked.scene.sent(0).await.is_empty());

@@ -1,4 +1,5 @@
-//! Organisations and outages of which the tasks and the board read only a part.
+//! Tests for organisations and outages so large that the tasks and the dashboard load only part of
+//! them.
 
 use crate::replay::{ApiScene, at};
 use hyperverge_control_api::limits::BOARD_MONITORS;
@@ -38,13 +39,16 @@ async fn faulty_agent_of_a_sampled_organisation_notifies_nobody() {
             let any = json!({ "policy": { "quorum": "any" } });
             failing.push(scene.monitor(name, &format!("{name}.example"), any).await);
         }
+
         let mut tx = scene.begin().await;
-        // The others were checked half a minute ago, so the three failures are the newest checks.
+        // Schedule the healthy monitors 30 seconds earlier, so that the three failures are the
+        // latest checks.
         let values =
             params![(tx.now().await.unwrap() - TimeDelta::from_secs(30)) % TimeDelta::from_mins(1)];
         tx.execute("UPDATE assignments SET anchor_ms = $1", values).await.unwrap();
         scene.saw(&mut tx, &failing, &[1]).await;
         tx.commit().await.unwrap();
+
         scene.round().await;
         assert!(scene.outbox().await.iter().all(|(_, it)| it.subject.kind.as_str() != "monitor"));
         let (mut tx, organisation) = (scene.begin().await, scene.organisation());
@@ -100,6 +104,7 @@ async fn recovery_while_the_correlator_reads_is_in_its_decision() {
         let shop = many(&scene, "shop", 1).await;
         scene.see(&shop, &[0]).await;
         scene.everything_is_due().await;
+
         let mut ingest = scene.begin().await;
         scene.saw(&mut ingest, &shop, &[]).await;
         let shared = scene.fixture.shared.clone();
@@ -109,6 +114,7 @@ async fn recovery_while_the_correlator_reads_is_in_its_decision() {
         scene.until_a_lock_is_awaited().await;
         ingest.commit().await.unwrap();
         round.await.unwrap().unwrap();
+
         let incident = scene.incident("shop-0").await;
         assert!(incident.resolved_at.is_some());
         assert_eq!(scene.sent(0).await, ["hook resolved shop-0"]);
@@ -134,6 +140,7 @@ async fn only_news_of_a_known_group_waits_for_a_backlog() {
             tx.execute(batch, params![i64::from(i32::from(lane)), now]).await.unwrap();
             marks::due(&mut tx, now, 9).await.unwrap().len()
         };
+
         let mut announce = async |monitors: &[MonitorId]| {
             scene.see(monitors, EVERYWHERE).await;
             scene.everything_is_due().await;
@@ -142,6 +149,7 @@ async fn only_news_of_a_known_group_waits_for_a_backlog() {
             follow_ups::round(&scene.fixture.shared).await.unwrap();
             counts
         };
+
         assert_eq!(announce(&all[1..]).await, [0, 0, 0], "its first message needs no mark");
         assert_eq!(announce(&all[..1]).await, [0, 1, 1]);
     })
@@ -157,6 +165,7 @@ async fn large_outage_escalates_on_time() {
         asked
             .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
             .await;
+
         let scene = &mut asked.scene;
         let all = [
             many(scene, "edge", 4 * i64::from(COMPARED_MEMBERS)).await,
@@ -167,6 +176,7 @@ async fn large_outage_escalates_on_time() {
         scene.saw_fail(&mut tx, &all, &[0], "status").await;
         tx.commit().await.unwrap();
         scene.round().await;
+
         for ms in [586_000, 14_000] {
             scene.time_passes(TimeDelta::from_millis(ms)).await;
             follow_ups::round(&scene.fixture.shared).await.unwrap();
@@ -185,10 +195,12 @@ async fn large_board_shows_each_verdict_and_silence_with_its_next_reading() {
         let all = many(&asked.scene, "edge", 2 * BOARD_MONITORS as i64).await;
         let first = asked.get("board").await;
         assert_eq!(first["items"].as_array().unwrap().len(), all.len());
+
         let (since, silenced) = (first["next"].as_i64().unwrap(), format!("edge-{}", all.len() - 2));
         let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced] }, "ends_at": at(Timestamp::from_millis(since + 3_600_000)) });
         asked.post("silences", silence).await;
         asked.scene.see(&all[all.len() - 1..], &[0]).await;
+
         let mut board = first;
         while board["next"] == since {
             tokio::task::yield_now().await;
@@ -209,6 +221,7 @@ async fn board_pages_have_the_worst_first() {
         let all = many(&asked.scene, "edge", 5).await;
         asked.scene.see(&all[..2], &[]).await;
         asked.scene.see(&all[3..4], &[0]).await;
+
         let whole = asked.get("board").await;
         let (mut verdicts, mut path) = (Vec::new(), Some("board/page?limit=2".to_owned()));
         while let Some(next) = path {
@@ -245,6 +258,7 @@ async fn monitor_whose_results_are_behind_is_not_up() {
             let values = params![now - TimeDelta::from_mins(10), asked.scene.seat(region).1];
             tx.execute(sql, values).await.unwrap();
             tx.commit().await.unwrap();
+
             let page = asked.get("board/page").await;
             assert!(page["behind_seconds"].as_i64().unwrap() >= 600);
             assert_eq!(
@@ -257,6 +271,7 @@ async fn monitor_whose_results_are_behind_is_not_up() {
             assert_eq!(found["items"][0]["state"]["verdict"], expected);
             assert_eq!(asked.get("monitors/edge-0").await["state"]["verdict"], expected);
         }
+
         assert_eq!(asked.get("monitors?state=up").await["items"], json!([]));
         let board = asked.get("board").await;
         assert_eq!((&board["counts"]["up"], board["behind_seconds"].is_i64()), (&json!(0), true));

@@ -1,4 +1,4 @@
-//! Notifications of unusual latency.
+//! Tests for notifications about unusual latency.
 
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::time::TimeDelta;
@@ -24,11 +24,13 @@ async fn slow_region_notifies_each_asking_team_once() {
         let mut checked = Checked::new(store).await;
         assert_eq!(checked.slow(5, &[0], &[0]).await, NOTHING);
         assert_eq!(checked.scene.incidents().await, []);
+
         ask(&checked, "all", json!({})).await;
         ask(&checked, "docs", json!({ "team": "docs" })).await;
         let test = json!({ "subject": "latency", "monitor": "wiki" });
         let tested = checked.app.post("/api/v1/routes/test", &checked.token, test).await.json();
         assert_eq!(tested["channels"], json!(["all", "docs"]));
+
         assert_eq!(checked.slow(1, &[0], &[0]).await, ["all opened eu-west"]);
         assert_eq!(checked.slow(5, &[0, 1, 2], &[0]).await, ["docs opened eu-west"]);
         assert!(!newest_summary(&checked).await.contains("cart"));
@@ -89,10 +91,12 @@ async fn open_incident_follows_a_rename_and_the_other_regions() {
         let mut checked = Checked::new(store).await;
         ask(&checked, "all", json!({})).await;
         checked.slow(5, &[0], &[0]).await;
+
         let (mut tx, organisation) = (checked.scene.begin().await, checked.scene.organisation());
         let region = regions::by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
         regions::rename(&mut tx, organisation, &region, "dublin", checked.next_at).await.unwrap();
         tx.commit().await.unwrap();
+
         checked.slow(5, &[0], &[0, 1]).await;
         let summary = checked.scene.incident("dublin").await.summary;
         assert!(summary.starts_with("dublin:") && summary.contains("Another region"), "{summary}");

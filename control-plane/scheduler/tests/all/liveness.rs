@@ -1,5 +1,5 @@
-//! A silent agent is lost, its region one incident about us, its monitors unknown;
-//! and none of it in the first minute after we began to listen.
+//! Tests that missed heartbeats mark an agent offline, open one incident for its region and make
+//! its monitors unknown, except during the grace period after a gateway starts.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
@@ -37,7 +37,7 @@ async fn silence_is_ours_for_a_minute_and_unknown_after() {
         round(&fixture.shared, holder, &mut patient).await.unwrap();
         assert_eq!(fixture.text(LOST).await, None, "we began to listen just now");
 
-        // The grace is over: another gateway listened before, so to say.
+        // End the grace period by simulating a gateway that has been running for over a minute.
         fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         round(&fixture.shared, holder, &mut patient).await.unwrap();
         assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
@@ -90,7 +90,8 @@ async fn delayed_heartbeats_keep_the_agent_but_not_an_old_verdict() {
     .await;
 }
 
-/// With the roles in processes of their own the scheduler goes on while no gateway is there.
+/// When roles run in separate processes, the scheduler can keep running while all gateways are
+/// down.
 #[tokio::test]
 async fn nobody_is_late_while_no_gateway_is_there_to_hear() {
     on_both(async |store| {
@@ -102,6 +103,7 @@ async fn nobody_is_late_while_no_gateway_is_there_to_hear() {
             assert_eq!(region.is_some(), fixture.text(LOST).await.is_some(), "{why}");
             region.is_some()
         };
+
         fixture.age_heartbeat(TimeDelta::from_secs(90)).await;
         assert!(!lost("no gateway was ever there").await);
         fixture.listened(TimeDelta::from_secs(500), TimeDelta::from_secs(89)).await;
@@ -132,7 +134,7 @@ async fn a_round_that_outlasts_its_lease_goes_on() {
         everywhere(&fixture.shared, over.clone(), everyone.clone(), &mut cursor).await.unwrap();
         assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
 
-        // But not when somebody else took it meanwhile.
+        // The run must stop if another process has taken the lease in the meantime.
         fixture.age_heartbeat(TimeDelta::from_secs(-65)).await;
         fixture.run("UPDATE leases SET held_until = 1", params![]).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -158,9 +160,11 @@ async fn a_silent_region_with_an_incident_already_is_not_counted_again() {
             let created = &fixture.shared.metrics.incidents_created_total;
             created.with_label_values(&["regional"]).get()
         };
+
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(opened(), 1);
-        // The same region at fault as a whole, and silent then.
+
+        // Simulate a region that was distrusted before it went offline.
         fixture.run("UPDATE incidents SET cause = 'discredited'", params![]).await;
         let fence = "SELECT CAST(COUNT(*) AS TEXT) AS answer FROM incident_events";
         let before = fixture.text(fence).await;
@@ -168,7 +172,8 @@ async fn a_silent_region_with_an_incident_already_is_not_counted_again() {
             round(&fixture.shared, holder, &mut cursor).await.unwrap();
         }
         assert_eq!((opened(), fixture.text(fence).await), (1, before));
-        // Once that is over, its silence is one.
+
+        // Once the distrust incident resolves, an offline incident is opened.
         fixture.run("UPDATE incidents SET resolved_at = 1", params![]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(opened(), 2);
@@ -184,12 +189,14 @@ async fn a_region_whose_only_agent_is_quarantined_is_silent() {
         fixture.listened(TimeDelta::from_secs(95), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         fixture.run("UPDATE agents SET state = 'quarantined'", params![]).await;
+
         for _ in 0..2 {
             round(&fixture.shared, holder, &mut cursor).await.unwrap();
             let summary = fixture.text(REGION_INCIDENT).await.expect("it stays open");
             assert!(summary.starts_with("region eu-west is offline"), "{summary}");
             assert_eq!(fixture.text(LOST).await, None, "an agent that is barred is not lost too");
         }
+
         fixture.run("UPDATE agents SET state = 'revoked'", params![]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(REGION_INCIDENT).await, None, "nobody is left to wait for");
@@ -209,6 +216,7 @@ async fn a_job_that_does_not_report_is_missed() {
         let job = (fixture.organisation, id);
         heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         tx.commit().await.unwrap();
+
         fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         planner::round(&fixture.shared, holder).await.unwrap();
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
@@ -219,6 +227,7 @@ async fn a_job_that_does_not_report_is_missed() {
         fixture.run(back, params![64 * 60_000]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"), "it has a grace");
+
         fixture.run(back, params![2 * 60_000]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("down"));
@@ -245,10 +254,12 @@ async fn job_is_unknown_as_soon_as_an_absence_has_ended() {
             presence::hear(&mut tx, Role::Api, clock::new_id(), at).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         let reported = "UPDATE heartbeats SET watched_since = $1, ended_at = $1, look_at = $1";
         fixture.run(reported, params![now - TimeDelta::from_mins(1)]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"));
+
         fixture.run(reported, params![now - TimeDelta::from_mins(70)]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));

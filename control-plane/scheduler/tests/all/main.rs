@@ -1,5 +1,5 @@
-//! The reconcilers, on real databases: what they read, what they write, and that
-//! a second round finds nothing left to do.
+//! Integration tests for the background tasks on real databases, covering what each task reads and
+//! writes, and that running it again changes nothing.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

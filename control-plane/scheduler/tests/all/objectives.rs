@@ -1,4 +1,4 @@
-//! The states of objectives, and their alerts.
+//! Tests for SLO states and alerts.
 
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
@@ -52,29 +52,34 @@ async fn slow_quorum_notifies_own_channel_once() {
         let objective = json!({ "name": "shop", "labels": { "team": "shop" }, "target": 99.9, "latency": "1s", "notify": ["owners"] });
         checked.call("POST objectives", objective, 201).await;
         checked.call("DELETE channels/owners", Value::Null, 409).await;
+
         checked.slow(60, &[0], &[0]).await;
         checked.slow(1, &[0], &[0, 1, 2]).await;
         checked.slow(9, &[], &[]).await;
         assert_eq!(checked.judge().await, NOTHING, "one slow check wakes nobody");
         assert_eq!(budget(&mut checked).await["bad_seconds"], 10.0);
+
         checked.slow(8, &[0], &[0, 1]).await;
         checked.slow(1, &[], &[]).await;
         assert_eq!(checked.judge().await, ["owners opened shop"]);
         let (_, notice) = checked.scene.outbox().await.pop().unwrap();
         assert_eq!((&*notice.severity, &*notice.labels["team"]), ("critical", "shop"));
         assert!(notice.summary.starts_with("shop was slower than 1s or down for 1m 20s of the last 1h"));
+
         let mut tx = checked.scene.begin().await;
         tx.execute("UPDATE incidents SET summary = 'older figures'", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(checked.judge().await, NOTHING);
         let summary = checked.scene.incident("shop").await.summary;
         assert!(summary.contains("for 1m 20s of the last 1h"), "{summary}");
+
         for (team, sent) in [("docs", "owners resolved shop"), ("shop", "owners opened shop")] {
             for monitor in ["cart", "login"] {
                 checked.call(&format!("PATCH monitors/{monitor}"), json!({ "labels": { "team": team } }), 200).await;
             }
             assert_eq!(checked.judge().await, [sent]);
         }
+
         checked.call("DELETE objectives/shop", Value::Null, 204).await;
         assert_eq!(checked.judge().await, ["owners resolved shop"]);
     })
@@ -94,12 +99,14 @@ async fn slow_day_follows_late_results_and_outlasts_them() {
                 201,
             )
             .await;
+
         checked.next_at = midnight - STEP_MS;
         for bad_seconds in [40.0, 80.0] {
             checked.slow(4, &[0], &[0, 1, 2]).await;
             checked.slow(1, &[], &[]).await;
             assert_eq!(budget(&mut checked).await["bad_seconds"], bad_seconds);
         }
+
         let mut tx = checked.scene.begin().await;
         tx.execute("DELETE FROM checks", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
@@ -119,12 +126,14 @@ async fn outage_is_not_notified_again_as_a_burn() {
                 201,
             )
             .await;
+
         checked.scene.see(&checked.monitors[..1], &[0, 1, 2]).await;
         checked.scene.time_passes(HOUR_MS).await;
         let began = checked.scene.incident("cart").await.started_at;
         checked.record(0, &[(began - HOUR_MS, "up"), (began, "down")]).await;
         assert_eq!(checked.judge().await, ["hook opened cart"]);
         assert_eq!(checked.judge().await, NOTHING);
+
         checked.scene.see(&checked.monitors[..1], &[]).await;
         assert_eq!(checked.judge().await, ["hook resolved cart"]);
         assert_eq!(budget(&mut checked).await["status"], "missed");
@@ -142,6 +151,7 @@ async fn burn_alerts_only_the_channels_that_do_not_know_its_outage() {
         }
         let objective = json!({ "name": "shop", "monitors": ["cart"], "target": 99.9, "notify": ["hook", "owners"] });
         checked.call("POST objectives", objective, 201).await;
+
         checked.scene.see(&checked.monitors[..1], &[0, 1, 2]).await;
         checked.scene.time_passes(HOUR_MS).await;
         let began = checked.scene.incident("cart").await.started_at;
@@ -163,11 +173,13 @@ async fn edit_of_an_objective_is_no_recovery() {
         checked.call("POST objectives", objective, 201).await;
         checked.slow(80, &[0], &[0, 1, 2]).await;
         assert_eq!(checked.judge().await, ["hook opened shop"]);
+
         checked.call("PATCH objectives/shop", json!({ "latency": "5s" }), 200).await;
         assert_eq!(checked.judge().await, ["hook resolved shop"]);
         let end = checked.get("incidents").await["items"][0]["end"].take();
         assert_eq!(end, json!({ "kind": "superseded", "reason": "changed" }));
         assert_eq!(budget(&mut checked).await["status"], "met");
+
         checked.call("DELETE monitors/cart", Value::Null, 204).await;
         assert_eq!(budget(&mut checked).await["status"], "unknown");
     })
@@ -186,6 +198,7 @@ async fn correction_with_a_label_applies_only_while_the_monitor_had_it() {
         checked.call("PATCH monitors/cart", json!({ "labels": { "rack": "b" } }), 200).await;
         let moved = "UPDATE monitor_revisions SET created_at = $1 WHERE revision = 2";
         checked.scene.fixture.run(moved, params![ago(5)]).await;
+
         let correction = json!({ "kind": "exclude", "labels": { "rack": "b" }, "reason": "firewall",
             "starts_at": time(ago(9)), "ends_at": time(ago(1)) });
         checked.call("POST corrections", correction, 201).await;
@@ -214,6 +227,7 @@ async fn pause_of_the_slow_monitor_is_no_recovery() {
         checked.next_at = now - 50 * STEP_MS;
         checked.slow(50, &[0], &[0, 1, 2]).await;
         assert_eq!(checked.judge().await, ["hook opened shop"]);
+
         checked.record(0, &[(now - HOUR_MS, "up"), (now - 43 * STEP_MS, "unwatched")]).await;
         assert_eq!(checked.judge().await, ["hook resolved shop"]);
         let end = checked.get("incidents").await["items"][0]["end"].take();

@@ -1,4 +1,5 @@
-//! Retention deletes old revisions, verdicts and notifications, and keeps what is still needed.
+//! Tests that retention deletes old revisions, verdicts and notifications unless they are still
+//! needed.
 
 use crate::replay::ApiScene;
 use hyperverge_control_base::clock;
@@ -46,6 +47,7 @@ async fn revision_and_verdict_stay_while_they_describe_a_time_that_is_kept() {
             }
             tx.commit().await.unwrap();
         }
+
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
         let revisions = "SELECT CAST(revision AS TEXT) AS found FROM monitor_revisions ORDER BY 1";
         assert_eq!(texts(&store, revisions).await, ["3", "3", "4"]);
@@ -65,6 +67,7 @@ async fn notifications_go_long_after_their_incident_and_the_explanation_says_so(
         }
         asked.settle().await;
         let old = asked.scene.incident("old").await.id;
+
         let mut tx = store.begin().await.unwrap();
         for sql in [
             "UPDATE incidents SET state = 'resolved', resolved_at = $1 WHERE subject_name <> 'open'",
@@ -75,6 +78,7 @@ async fn notifications_go_long_after_their_incident_and_the_explanation_says_so(
             tx.execute(sql, params![clock::wall_ms() - 401 * DAY_MS]).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         retention::round(&asked.scene.fixture.shared, clock::new_id()).await.unwrap();
         let delivered = "SELECT subject_name AS found FROM incidents
             WHERE id IN (SELECT incident_id FROM deliveries) ORDER BY 1";

@@ -1,4 +1,4 @@
-//! What somebody on call does to an incident, and whether its forecast comes true.
+//! Tests for on-call actions on incidents, and for the accuracy of follow-up forecasts.
 
 use crate::follow_ups::escalating;
 use crate::replay::{ApiScene, at};
@@ -17,7 +17,8 @@ const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const NOTHING: [&str; 0] = [];
 
 impl ApiScene {
-    /// The next `escalation` or `reminder`: in how many minutes, and its channels.
+    /// Returns the minutes until the next `escalation` or `reminder`, and the channels it will
+    /// notify.
     async fn next(&self, incident: IncidentId, kind: &str) -> Option<(i64, Value)> {
         let next = self.get(&format!("incidents/{incident}/follow-ups")).await;
         let at: ApiTimestamp = next[kind]["at"].as_str()?.parse().unwrap();
@@ -27,7 +28,7 @@ impl ApiScene {
         ))
     }
 
-    /// Returns the request that ends the silence.
+    /// Silences an incident and returns the API request that would end the silence.
     async fn silence(&self, incident: IncidentId, minutes: i64) -> String {
         let ends_at = at(clock::wall_ms() + minutes * MINUTE);
         let new = json!({ "comment": "known", "incident_id": incident, "ends_at": ends_at });
@@ -83,6 +84,7 @@ async fn reminder_that_an_acknowledgement_withdrew_is_sent_after_the_undo() {
         let id = asked.scene.incident("shop").await.id;
         assert_eq!(asked.next(id, "reminder").await, Some((5, json!(["pager"]))));
         assert_eq!(asked.after(5 * MINUTE).await, ["pager reminder shop"]);
+
         for method in ["POST", "DELETE"] {
             asked.call(&format!("{method} incidents/{id}/acknowledge"), 200).await;
         }
@@ -103,6 +105,7 @@ async fn silence_of_an_incident_pauses_the_steps_of_any_subject_and_no_other() {
             "match": { "subject": ["region", "agent", "objective"] },
             "escalate": [{ "after": "10m", "channels": ["lead"] }] });
         asked.post("routes", route).await;
+
         let (mut tx, mut ids) = (asked.scene.begin().await, Vec::new());
         for kind in kinds {
             let subject =
@@ -116,11 +119,13 @@ async fn silence_of_an_incident_pauses_the_steps_of_any_subject_and_no_other() {
         }
         tx.commit().await.unwrap();
         assert_eq!(asked.after(TimeDelta::ZERO).await.len(), 3);
+
         asked.silence(ids[0], 30).await;
         let end = asked.silence(ids[2], 600).await;
         assert_eq!(asked.next(ids[0], "escalation").await, Some((40, json!(["lead"]))));
         assert_eq!(asked.after(39 * MINUTE).await, ["lead opened agent"]);
         assert_eq!(asked.after(2 * MINUTE).await, ["lead opened region"]);
+
         asked.call(&end, 204).await;
         assert_eq!(asked.after(9 * MINUTE).await, NOTHING);
         assert_eq!(asked.after(2 * MINUTE).await, ["lead opened objective"]);
@@ -184,6 +189,7 @@ async fn wait_after_flapping_ends_only_while_checks_show_the_recovery() {
         assert!(asked.scene.incident("shop").await.recovered_at.is_some_and(|at| at <= up_at));
         asked.scene.everything_is_due().await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved shop"]);
+
         let decisions = asked.explain(id).await["decisions"].as_array().unwrap().clone();
         assert!(decisions.iter().any(|it| it["flapping_until"] == until));
         let end = decisions.iter().find(|it| it["kind"] == "resolved").unwrap();

@@ -1,4 +1,4 @@
-//! The cost of a change does not grow with the number of monitors.
+//! Tests that the cost of planning a change is independent of the number of monitors.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::MonitorId;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 const MONITORS: usize = 2_000;
 
-/// The stored parts of the agent's set. Encryption makes the bytes of one that is written again differ.
+/// Returns the encrypted parts of the agent's set. Rewriting a part always changes its ciphertext.
 async fn parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
     const SQL: &str = "SELECT part, sealed_payload FROM assignment_set_parts";
     let mut tx = fixture.shared.store.read().await.unwrap();
@@ -22,13 +22,13 @@ async fn parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
     rows.iter().map(|row| (row.get("part").unwrap(), row.get("sealed_payload").unwrap())).collect()
 }
 
-/// The numbers of the parts that are not as they were.
+/// Returns the indices of the parts that differ between two snapshots.
 fn rewritten(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
     let changed = after.iter().filter(|(part, bytes)| before.get(part) != Some(*bytes));
     changed.map(|(part, _)| *part).collect()
 }
 
-/// The monitors of the agent's set, with their revisions.
+/// Returns the revision of each monitor in the agent's set.
 async fn held(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
     let mut tx = fixture.shared.store.read().await.unwrap();
@@ -54,11 +54,14 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
         for index in 0..MONITORS {
             ids.push(fixture.monitor(&format!("m{index}")).await);
         }
+
         let mut planner = Planner::new(clock::new_id());
         planner.round(&fixture.shared).await.unwrap();
         let mut before = parts(&fixture).await;
         assert!(before.len() > 3, "{} parts", before.len());
-        // A monitor that the planner cannot read would lose its agent.
+
+        // Corrupt all other specifications, so that their monitors become unassigned if the planner
+        // reads them.
         let others = "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
         execute(&fixture, others).await;
 
@@ -97,6 +100,7 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
                     wanted.remove(&middle);
                 }
             }
+
             assert_eq!(planner.round(&fixture.shared).await.unwrap(), 1, "{change}");
             let after = parts(&fixture).await;
             assert_eq!(rewritten(&before, &after).len(), 1, "{change}");
@@ -123,6 +127,7 @@ async fn revision_loses_its_secrets_when_no_agent_has_it() {
             let rows = tx.fetch_all(sql, params![]).await.unwrap();
             rows.iter().map(|row| row.get("revision").unwrap()).collect::<Vec<i64>>()
         };
+
         planner.round(&fixture.shared).await.unwrap();
         let spec = MonitorSpec::from_json(json.replace("s3cret", "another").as_bytes()).unwrap();
         let mut tx = fixture.shared.store.begin().await.unwrap();

@@ -1,4 +1,4 @@
-//! An outage has its own incident and its own end, whatever warning there is.
+//! Tests that an outage opens and resolves its own incident, independently of any warning.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::MonitorId;
@@ -30,6 +30,7 @@ async fn outage_during_a_warning_has_its_own_incident_and_end() {
         see(&mut scene, shop, &[0, 1, 2]).await;
         let [outage, warning] = scene.incidents().await.try_into().unwrap();
         assert_eq!((outage.verdict, warning.verdict), (Verdict::Down, Verdict::Degraded));
+
         degrade(&mut scene, &[shop]).await;
         see(&mut scene, shop, &[]).await;
         let outbox = scene.outbox().await;
@@ -71,6 +72,7 @@ async fn outage_ends_although_one_region_keeps_failing() {
         see(&mut scene, shop, &[0, 1, 2]).await;
         see(&mut scene, shop, &[0]).await;
         assert_eq!(scene.sent(1).await, [""; 0], "the last region may still recover");
+
         scene.time_passes(TimeDelta::from_secs(140)).await;
         see(&mut scene, shop, &[0]).await;
         assert_eq!(scene.sent(1).await, ["hook resolved shop"]);
@@ -89,12 +91,14 @@ async fn region_with_late_results_is_not_said_to_keep_failing() {
         see(&mut scene, shop, &[0, 1, 2]).await;
         see(&mut scene, shop, &[0]).await;
         scene.time_passes(TimeDelta::from_secs(140)).await;
+
         let mut tx = scene.begin().await;
         let sql = "UPDATE region_states SET observed_at = observed_at - 141000";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         scene.round().await;
         assert_eq!(scene.sent(1).await, [""; 0]);
+
         see(&mut scene, shop, &[]).await;
         assert_eq!(scene.sent(1).await, ["hook resolved shop"]);
         assert_eq!(scene.incidents().await.len(), 1);
@@ -113,6 +117,7 @@ async fn notify_after_ignores_only_shorter_outages() {
         scene.round().await;
         see(&mut scene, shop, &[]).await;
         assert_eq!(scene.sent(0).await, [""; 0]);
+
         see(&mut scene, shop, &[0, 1, 2]).await;
         scene.time_passes(TimeDelta::from_mins(5)).await;
         scene.round().await;

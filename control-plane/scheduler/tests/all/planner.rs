@@ -1,4 +1,4 @@
-//! Assignments are planned once, signed, cut into parts, and renewed.
+//! Tests for planning, signing, partitioning and renewing assignment sets.
 
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
@@ -27,7 +27,7 @@ async fn newest(fixture: &Fixture) -> StoredSet {
         .unwrap()
 }
 
-/// What an agent does with a set: believes the signature, then the hashes.
+/// Verifies and decodes a set as an agent would, checking the signature and then the part hashes.
 fn opened(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
     let sealed = wire::Envelope::decode(Bytes::from(set.envelope.clone())).unwrap();
     let key = fixture.shared.keys.for_token().assignment;
@@ -111,6 +111,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
         let monitor = fixture.monitor("checkout").await;
         let holder = clock::new_id();
         planner::round(&fixture.shared, holder).await.unwrap();
+
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let region = assignments::regions(&mut tx, fixture.organisation).await.unwrap()[0].id;
@@ -132,6 +133,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
         };
         let organisation = fixture.organisation;
         states::put_row(&mut tx, organisation, monitor, region, &down).await.unwrap();
+
         let second = SigningKey::from_bytes(&[8; 32]).verifying_key();
         let id = Fingerprint::of(&second).to_string();
         let new = NewAgent {
@@ -143,6 +145,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
             version: "0.1.0",
         };
         agents::enroll(&mut tx, &new, now).await.unwrap();
+
         let heard = "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"probe:http\"]'";
         tx.execute(heard, params![now]).await.unwrap();
         let lost = "UPDATE agents SET discredited_at = $1, lost_at = $1, complete_through = $1
@@ -174,6 +177,7 @@ async fn a_monitor_waits_for_an_agent_that_offers_its_kind() {
             found.iter().flat_map(|monitor| &monitor.seats).any(|seat| seat.held.is_some())
         };
         assert!(!is_assigned().await);
+
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let offer = "UPDATE agents SET capabilities = '[\"probe:http\",\"probe:ntp\"]'";
         tx.execute(offer, params![]).await.unwrap();
@@ -189,7 +193,7 @@ async fn verdict(fixture: &Fixture, monitor: MonitorId) -> MonitorState {
     found[&monitor].clone()
 }
 
-/// The only agent reported lately and its monitor is up; then it comes to `state`.
+/// Marks the monitor as up with recent results, then moves its only agent to `state`.
 async fn put_out(fixture: &Fixture, monitor: MonitorId, state: AgentState) {
     let up = MonitorState { verdict: Verdict::Up, ..verdict(fixture, monitor).await };
     let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -210,11 +214,13 @@ async fn revoked_agent_makes_a_lasting_outage_due() {
         let monitor = fixture.monitor("shop").await;
         planner::round(&fixture.shared, holder).await.unwrap();
         put_out(&fixture, monitor, AgentState::Revoked).await;
+
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let until = tx.now().await.unwrap() + TimeDelta::from_secs(500);
         let lasting = "UPDATE monitor_states SET verdict = 'down', unchanged_until = $1";
         tx.execute(lasting, params![until]).await.unwrap();
         tx.commit().await.unwrap();
+
         planner::round(&fixture.shared, holder).await.unwrap();
         let (mut tx, all) =
             (fixture.shared.store.read().await.unwrap(), (MonitorId::nil(), MonitorId::max()));
@@ -241,11 +247,13 @@ async fn what_nobody_may_look_at_any_more_is_unknown() {
             planner::round(&fixture.shared, holder).await.unwrap();
             put_out(&fixture, monitor, state).await;
             assert_eq!(verdict(&fixture, monitor).await.verdict, Verdict::Up);
+
             planner::round(&fixture.shared, holder).await.unwrap();
             let silent = verdict(&fixture, monitor).await;
             assert_eq!(silent.verdict, Verdict::Unknown, "{state:?}");
             planner::round(&fixture.shared, holder).await.unwrap();
             assert_eq!(verdict(&fixture, monitor).await, silent, "and nothing more is done");
+
             let mut tx = fixture.shared.store.begin().await.unwrap();
             let back = AgentState::Enrolled;
             agents::set_state(&mut tx, fixture.organisation, &fixture.agent, back, "a test")
@@ -264,12 +272,14 @@ async fn regions_that_join_and_have_nobody_leave_it_unknown() {
         let monitor = fixture.monitor("checkout").await;
         let holder = clock::new_id();
         planner::round(&fixture.shared, holder).await.unwrap();
+
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let states = states::lock(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
         let up = MonitorState { verdict: Verdict::Up, ..states[0].clone() };
         states::set_verdict(&mut tx, fixture.organisation, &up).await.unwrap();
         tx.execute("UPDATE agents SET complete_through = $1", params![now]).await.unwrap();
+
         for (region, key) in [("us-east", 9), ("ap-south", 10)] {
             let region_id = clock::new_id();
             regions::insert(&mut tx, fixture.organisation, region_id, region, now).await.unwrap();
@@ -285,6 +295,7 @@ async fn regions_that_join_and_have_nobody_leave_it_unknown() {
             agents::enroll(&mut tx, &new, now).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         planner::round(&fixture.shared, holder).await.unwrap();
         assert_eq!(verdict(&fixture, monitor).await.verdict, Verdict::Unknown);
     })

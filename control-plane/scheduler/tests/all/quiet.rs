@@ -1,5 +1,7 @@
-//! Below the quorum and then with it: what was told quietly, by itself or as a group, is
-//! told once with a quorum, and whoever was told of a beginning is told of its end once.
+//! Tests for failures that start below quorum and later reach it.
+//!
+//! An incident or group that sent a low-priority notification alerts exactly once on reaching
+//! quorum, and every channel notified of a failure gets exactly one recovery notification.
 
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
@@ -17,14 +19,14 @@ async fn scene(store: Store) -> Scene {
     Scene::new(store, 3).await
 }
 
-/// One that tells `near` of what is local.
+/// Creates a fixture that routes local incidents to the `near` channel.
 async fn near(store: Store) -> Scene {
     let scene = Scene::new(store, 3).await;
     scene.route("near", Match { scope: vec![Scope::Local], ..Match::default() }).await;
     scene
 }
 
-/// What was told since there were `before`: channel, kind, and whom the notice names.
+/// Returns the channel, kind and monitor names of each notification after the first `skip`.
 async fn notified(scene: &Scene, before: usize) -> Vec<Said> {
     let outbox = scene.outbox().await.into_iter().skip(before);
     let mut notified: Vec<Said> = outbox
@@ -65,6 +67,7 @@ async fn an_outage_that_one_region_sees_first_is_one_page_and_one_end() {
         settle(&mut scene).await;
         let quiet = all_groups(&scene).await;
         assert_eq!((quiet.len(), quiet[0].quiet, quiet[0].paged), (1, true, false));
+
         scene.see(&[one, two], &[0, 1]).await;
         settle(&mut scene).await;
         assert_eq!(notified(&scene, 0).await, said(&[("hook", Opened, "one+two")]));
@@ -74,6 +77,7 @@ async fn an_outage_that_one_region_sees_first_is_one_page_and_one_end() {
             assert!(incident.paged && !incident.stays_warning);
             assert_eq!(incident.group_id, Some(groups[0].id));
         }
+
         scene.see(&[one, two], &[]).await;
         settle(&mut scene).await;
         assert_eq!(notified(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
@@ -91,11 +95,13 @@ async fn low_priority_group_and_outage_each_have_their_end() {
         scene.see(&[one, two], &[0]).await;
         settle(&mut scene).await;
         assert_eq!(notified(&scene, 0).await, said(&[("near", Opened, "one+two")]));
+
         scene.see(&[one, two], &[0, 1]).await;
         settle(&mut scene).await;
         assert_eq!(notified(&scene, 1).await, said(&[("hook", Opened, "one+two")]));
         let open = |group: &&StoredGroup| group.resolved_at.is_none();
         assert_eq!(all_groups(&scene).await.iter().filter(open).count(), 2);
+
         scene.see(&[one, two], &[]).await;
         settle(&mut scene).await;
         let both = [("hook", Resolved, "one+two"), ("near", Resolved, "one+two")];
@@ -113,22 +119,26 @@ async fn a_lead_of_a_quiet_group_leads_another_that_forms_around_it_later() {
         let late = scene.monitor("late", "edge.example", json!({})).await;
         scene.see(&[one, two], &[0]).await;
         settle(&mut scene).await;
+
         scene.see(&[two], &[]).await;
         scene.see(&[one], &[0, 1]).await;
         settle(&mut scene).await;
         scene.see(&[late], &[0, 1]).await;
         settle(&mut scene).await;
         assert_eq!(notified(&scene, 0).await.len(), 1, "named when a minute is over");
+
         scene.a_minute_passes().await;
         settle(&mut scene).await;
-        // Nobody had heard of the other yet.
+        // The late member wasn't in the first notification, so the channel gets an update.
         let both = [("hook", Opened, "one"), ("hook", Widened, "late+one")];
         assert_eq!(notified(&scene, 0).await, said(&both));
+
         let lead = scene.incident("one").await;
         let groups = all_groups(&scene).await;
         let loud = groups.iter().find(|group| !group.quiet).unwrap();
         assert_eq!((loud.lead_incident_id, loud.paged), (lead.id, true));
         assert_eq!(scene.incident("late").await.group_id, Some(loud.id));
+
         scene.see(&[one, late], &[]).await;
         settle(&mut scene).await;
         assert_eq!(notified(&scene, 2).await, said(&[("hook", Resolved, "late+one")]));
@@ -146,6 +156,7 @@ async fn a_lead_of_a_quiet_group_is_paged_with_what_depends_on_it() {
         let child = scene.monitor("child", "child.example", more).await;
         scene.see(&[gateway, other], &[0]).await;
         settle(&mut scene).await;
+
         scene.see(&[gateway, child], &[0, 1]).await;
         settle(&mut scene).await;
         let groups = all_groups(&scene).await;
@@ -167,6 +178,7 @@ async fn low_priority_incident_beside_an_alert_notifies_own_channels_when_down()
         let one = scene.monitor("one", "edge.example", json!({})).await;
         let two = scene.monitor("two", "edge.example", json!({})).await;
         let three = scene.monitor("three", "edge.example", own).await;
+
         scene.see(&[one, two], &[0, 1]).await;
         scene.see(&[three], &[2]).await;
         settle(&mut scene).await;
@@ -174,12 +186,14 @@ async fn low_priority_incident_beside_an_alert_notifies_own_channels_when_down()
         assert!(quiet.stays_warning && !quiet.paged && quiet.group_id.is_none());
         let first = [("hook", Opened, "one+two"), ("near", Opened, "three")];
         assert_eq!(notified(&scene, 0).await, said(&first));
+
         scene.see(&[three], &[1, 2]).await;
         scene.a_minute_passes().await;
         settle(&mut scene).await;
         let late = [("shop", Opened, "one+three+two")];
         assert_eq!(notified(&scene, 2).await, said(&late));
         assert!(scene.incident("three").await.paged);
+
         scene.see(&[one, two, three], &[]).await;
         settle(&mut scene).await;
         let ends = notified(&scene, 3).await;
@@ -189,7 +203,8 @@ async fn low_priority_incident_beside_an_alert_notifies_own_channels_when_down()
     .await;
 }
 
-/// The lead of a quiet group is paged by itself, and is over before the other or after it.
+/// Checks the notifications when only the lead of a low-priority group reaches quorum. The other
+/// member recovers either before or after the lead.
 async fn lead_is_paged(store: Store, other_is_over_first: bool) {
     let mut scene = near(store).await;
     let one = scene.monitor("one", "edge.example", json!({})).await;
@@ -201,6 +216,7 @@ async fn lead_is_paged(store: Store, other_is_over_first: bool) {
         true => [(one, "one"), (two, "two")],
         false => [(two, "two"), (one, "one")],
     };
+
     if other_is_over_first {
         scene.see(&[other], &[]).await;
         settle(&mut scene).await;
@@ -210,6 +226,7 @@ async fn lead_is_paged(store: Store, other_is_over_first: bool) {
         scene.see(&[monitor], failing).await;
         settle(&mut scene).await;
     }
+
     let mut expected =
         said(&[("hook", Opened, name), ("hook", Resolved, name), ("near", Resolved, "one+two")]);
     expected.sort();
@@ -234,6 +251,7 @@ async fn unnotified_group_notifies_once_it_has_a_recipient() {
         let mut tx = scene.begin().await;
         tx.execute("DELETE FROM channels", params![]).await.unwrap();
         tx.commit().await.unwrap();
+
         let one = scene.monitor("one", "edge.example", json!({})).await;
         let two = scene.monitor("two", "edge.example", json!({})).await;
         scene.see(&[one, two], &[0, 1]).await;
@@ -245,7 +263,8 @@ async fn unnotified_group_notifies_once_it_has_a_recipient() {
             let timeline = scene.timeline(incident.id).await;
             assert!(timeline.last().unwrap().1.starts_with("Nobody was notified"), "{timeline:?}");
         }
-        // Somebody is there, and it gets worse.
+
+        // Add a channel, then widen the outage to all regions.
         scene.channel("hook", true).await;
         scene.see(&[one, two], &[0, 1, 2]).await;
         settle(&mut scene).await;
@@ -253,6 +272,7 @@ async fn unnotified_group_notifies_once_it_has_a_recipient() {
         let groups = all_groups(&scene).await;
         assert_eq!((groups.len(), groups[0].paged), (1, true));
         assert!(scene.incidents().await.iter().all(|incident| incident.paged));
+
         scene.see(&[one, two], &[]).await;
         settle(&mut scene).await;
         assert_eq!(notified(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
@@ -271,6 +291,7 @@ async fn unnotified_group_ends_with_its_last_member_without_notification() {
         scene.see(&[one], &[]).await;
         settle(&mut scene).await;
         assert_eq!(all_groups(&scene).await[0].resolved_at, None);
+
         scene.see(&[two], &[]).await;
         settle(&mut scene).await;
         assert!(all_groups(&scene).await[0].resolved_at.is_some());

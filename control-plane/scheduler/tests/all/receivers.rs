@@ -1,4 +1,4 @@
-//! What each receiver holds after edits, partial recoveries and failed deliveries.
+//! Tests the alerts that each receiver has after edits, partial recoveries and failed deliveries.
 
 use crate::replay::ApiScene;
 use hyperverge_control_base::clock;
@@ -17,7 +17,8 @@ const NOTHING: [&str; 0] = [];
 const EVERYWHERE: &[usize] = &[0, 1, 2];
 
 impl ApiScene {
-    /// Keeps the revision, which the scene's results have.
+    /// Edits a monitor without changing its revision, so that the fixture's results still apply to
+    /// it.
     pub(crate) async fn edit(&self, id: MonitorId, change: impl FnOnce(&mut MonitorSpec)) {
         let (mut tx, organisation) = (self.scene.begin().await, self.scene.organisation());
         let mut spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
@@ -67,6 +68,7 @@ async fn headline_has_the_count_and_names_of_its_moment() {
         asked.execute("UPDATE channels SET remind_every = 120000").await;
         let cart = asked.failing("cart", json!({})).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened cart"]);
+
         let mut others = Vec::new();
         for name in ["login", "shop", "blog", "docs"] {
             others.push(asked.failing(name, json!({})).await);
@@ -96,12 +98,14 @@ async fn headline_names_only_members_whose_end_the_channel_gets() {
         asked.after(TimeDelta::ZERO).await;
         let lead = asked.scene.incident("cart").await.id;
         asked.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
+
         let search = asked.failing("search", json!({})).await;
         assert_eq!(asked.after(MINUTE).await.len(), 1);
         let title = "[DOWN] 3 monitors on the host edge.example";
         assert_eq!(asked.last_message().await.headline, format!("{title}: search, cart, shop"));
         assert_eq!(asked.after(10 * MINUTE).await, ["lead opened search"]);
         assert_eq!(asked.last_message().await.headline, format!("{title}: search and 2 more"));
+
         asked.scene.see(&[search], &[]).await;
         asked.after(TimeDelta::ZERO).await;
         assert_eq!(asked.after(2 * MINUTE).await, ["lead resolved search"]);
@@ -116,6 +120,7 @@ async fn flapping_member_that_is_up_is_not_called_down() {
         let cart = asked.failing("cart", json!({})).await;
         let shop = asked.failing("shop", json!({ "policy": { "flap": { "changes": 2 } } })).await;
         asked.after(TimeDelta::ZERO).await;
+
         asked.scene.see(&[shop], &[0]).await;
         asked.scene.see(&[cart, shop], &[]).await;
         assert_eq!(asked.after(MINUTE).await, NOTHING);
@@ -142,6 +147,7 @@ async fn member_that_recovers_before_its_message_is_named() {
         asked.failing("cart", json!({})).await;
         asked.failing("shop", json!({})).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened cart"]);
+
         let login = asked.failing("login", json!({})).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
         asked.scene.see(&[login], &[]).await;
@@ -166,7 +172,7 @@ async fn group_widens_once_for_all_its_members() {
             (&all[1..2], EVERYWHERE, &["hook widened a"]),
             (&all[2..], EVERYWHERE, &[]),
             (&all[2..], &[0], &[]),
-            // Others are known to be down, so its return is no news. That of the lead is.
+            // While other members are down, only the lead failing again triggers a notification.
             (&all[2..], &[0, 1], &[]),
             (&all[..1], &[0], &[]),
             (&all[..1], &[0, 1], &["hook widened a"]),
@@ -187,11 +193,13 @@ async fn raised_severity_notifies_its_route_and_needs_a_new_acknowledgement() {
         asked.post("routes", route).await;
         let shop = asked.failing("shop", json!({ "notify": ["hook"], "labels": { "severity": "warning" } })).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
+
         asked.acknowledge(asked.scene.incident("shop").await.id).await;
         asked.edit(shop, |spec| spec.labels.clear()).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook widened shop", "pager opened shop"]);
         let incident = asked.scene.incident("shop").await;
         assert_eq!((incident.state, incident.severity.as_str()), (IncidentState::Open, "critical"));
+
         asked.acknowledge(incident.id).await;
         asked.edit(shop, |_| {}).await;
         assert_eq!(asked.after(MINUTE).await, NOTHING);
@@ -209,10 +217,12 @@ async fn end_of_a_parent_leaves_out_children_that_still_fail() {
         asked.scene.see(&[db], EVERYWHERE).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened db"]);
         assert_eq!(asked.after(10 * MINUTE).await, NOTHING);
+
         asked.scene.see(&[db], &[]).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved db"]);
         let end = asked.last_message().await;
         assert!(end.members.is_empty() && end.lead.starts_with("db is up again"), "{end:?}");
+
         asked.scene.move_back(TimeDelta::from_secs(10)).await;
         asked.scene.see(&[shop], EVERYWHERE).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
@@ -228,6 +238,7 @@ async fn disabled_channel_is_not_notified_and_catches_up() {
         let shop = asked.failing("shop", json!({})).await;
         asked.scene.round().await;
         asked.execute("UPDATE deliveries SET state = 'dead', settled_at = created_at").await;
+
         let id = asked.scene.incident("shop").await.id;
         assert_eq!(asked.get(&format!("incidents/{id}")).await["notified"], false);
         assert_eq!(asked.scene.timeline(id).await.pop().unwrap().1, "Nobody was notified (opened): hook is disabled");
@@ -257,6 +268,7 @@ async fn alerts_of_an_older_version_are_not_sent_again_and_end_under_their_key()
             .await;
         let all = [asked.failing("a", json!({})).await, asked.failing("b", json!({})).await];
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened a"]);
+
         for sql in [
             "DELETE FROM alert_members",
             "DELETE FROM alert_marks",
@@ -266,6 +278,7 @@ async fn alerts_of_an_older_version_are_not_sent_again_and_end_under_their_key()
         }
         assert_eq!(asked.after(5 * MINUTE).await, NOTHING);
         assert_eq!(asked.after(5 * MINUTE).await, ["boss opened a"]);
+
         asked.scene.see(&all, &[]).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved a", "boss resolved a"]);
         let outbox = asked.scene.outbox().await;
@@ -296,6 +309,7 @@ async fn reminder_after_our_absence_waits_for_a_failed_check() {
         asked.execute("UPDATE channels SET remind_every = 120000").await;
         let shop = asked.failing("shop", json!({})).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
+
         asked.scene.time_passes(2 * MINUTE).await;
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();
@@ -303,10 +317,12 @@ async fn reminder_after_our_absence_waits_for_a_failed_check() {
         for at in [now - 2 * MINUTE, now - TimeDelta::from_millis(1)] {
             presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
         }
-        // However long the test takes, the gateway runs.
+        // Move the gateway's heartbeat into the future, so that it stays live however long the test
+        // takes.
         let sql = "UPDATE presence SET heard_at = heard_at + 600000 WHERE since = $1";
         tx.execute(sql, params![now - TimeDelta::from_millis(1)]).await.unwrap();
         tx.commit().await.unwrap();
+
         assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
         asked.scene.see(&[shop], EVERYWHERE).await;
         asked.execute("UPDATE alert_marks SET due_at = 1").await;
@@ -322,6 +338,7 @@ async fn late_message_of_a_group_has_the_state_of_a_member_that_fails() {
         let members =
             [asked.failing("cart", json!({})).await, asked.failing("login", json!({})).await];
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened cart"]);
+
         for (member, state) in members.into_iter().zip(["open", "resolved"]) {
             asked.scene.see(&[member], &[]).await;
             asked.after(TimeDelta::ZERO).await;

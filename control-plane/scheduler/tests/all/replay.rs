@@ -1,5 +1,5 @@
-//! What the correlator and the liveness task store of their decisions decides the
-//! same again, asked through `explain`.
+//! Uses the explain API to test that the decisions stored by the correlator and the liveness task
+//! are reproducible.
 
 use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_base::clock;
@@ -15,7 +15,7 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-/// A scene, and somebody who asks why.
+/// A correlator fixture with an authenticated API client.
 pub(crate) struct ApiScene {
     pub(crate) scene: Scene,
     app: App,
@@ -38,7 +38,7 @@ impl ApiScene {
         self.app.post(&format!("/api/v1/{path}"), &self.token, body).await.expect(201).json()
     }
 
-    /// A request without a body, such as `DELETE silences/ID`.
+    /// Sends a request without a body, such as `DELETE silences/ID`, and asserts its status.
     pub(crate) async fn call(&self, request: &str, status: u16) -> String {
         let (method, path) = request.split_once(' ').unwrap();
         let (method, path) = (method.parse().unwrap(), format!("/api/v1/{path}"));
@@ -49,13 +49,13 @@ impl ApiScene {
         self.get(&format!("incidents/{incident}/explain")).await
     }
 
-    /// What is waited for comes, and is judged.
+    /// Makes all pending notifications due and runs the correlator.
     pub(crate) async fn settle(&mut self) {
         self.scene.everything_is_due().await;
         self.scene.round().await;
     }
 
-    /// A backtest takes these as the notifications that were really sent.
+    /// Asserts that the outage history used by backtests includes the notifications that were sent.
     async fn assert_history_has_notifications(&self, monitors: [MonitorId; 2]) {
         let opened = self.scene.incident("two").await.opened_at;
         for monitor in monitors {
@@ -76,7 +76,7 @@ impl ApiScene {
         }
     }
 
-    /// What was explained of one group while it was there is in both explanations.
+    /// Asserts that both the incident and the monitor explanations describe the monitors' group.
     async fn tells_of_the_group(&self, [one, two, three]: [MonitorId; 3]) {
         let id = async |name: &str| self.scene.incident(name).await.id;
         let (lead, late) = (id("one").await, id("three").await);
@@ -93,7 +93,7 @@ impl ApiScene {
         let said = group["told"].as_str().unwrap();
         assert!(said.starts_with("notified with one; its end is reported"), "{said}");
 
-        // Told through the lead: its beginning, and its end.
+        // The member's failure and recovery were both notified through the lead incident.
         let deliveries = reported["deliveries"].as_array().unwrap();
         assert!(deliveries.iter().all(|one| one["through"] == json!(lead)), "{deliveries:?}");
         let of = |kind: &str| {
@@ -130,7 +130,7 @@ impl ApiScene {
         let text = self.app.get(&path, &self.token).await.expect(200).text;
         assert!(text.contains("late, with its group"), "{text}");
 
-        // Then it belonged to it, wherever it belongs now.
+        // The explanation uses the group membership at that time, not the current membership.
         let mut tx = self.scene.begin().await;
         let sql = "UPDATE incidents SET group_id = NULL WHERE subject_id = $1";
         tx.execute(sql, params![two.to_string()]).await.unwrap();
@@ -141,14 +141,15 @@ impl ApiScene {
         );
     }
 
-    /// Every decision about everything is made again; how many of each kind there are,
-    /// with the words that tell sorts of one kind apart.
+    /// Asserts that replaying every decision gives the same result, and returns one line per
+    /// decision with its subject, kind and summary.
     async fn all_the_same(&self) -> Vec<String> {
         let mut said = Vec::new();
         for incident in self.scene.incidents().await {
             let reported = self.explain(incident.id).await;
             for decision in reported["decisions"].as_array().unwrap() {
-                // Only a message that no announcement caused has no plan.
+                // Skip messages that weren't caused by an announcement, because they have no plan
+                // to replay.
                 let input = &decision["input"];
                 if input["channels"].is_null() || !input["plan"].is_null() {
                     assert_eq!(
@@ -188,12 +189,14 @@ async fn single_withdrawn_and_unrouted_notifications_are_recorded() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;
         let scene = &mut asked.scene;
-        // All of one site: what one region alone fails is not its agent's fault.
+        // Put all monitors on one site, so that failures from a single region aren't blamed on its
+        // agent.
         let alone = scene.monitor("alone", "alone.site.example", any()).await;
         let brief = scene.monitor("brief", "brief.site.example", json!({})).await;
         let narrow = scene.monitor("narrow", "narrow.site.example", json!({})).await;
         let quiet = scene.monitor("quiet", "quiet.site.example", json!({})).await;
         let old = scene.monitor("old", "old.site.example", json!({})).await;
+
         scene.see(&[alone, quiet], &[0]).await;
         scene.see(&[brief, narrow], &[0, 1]).await;
         scene.see(&[brief], &[]).await;
@@ -203,6 +206,7 @@ async fn single_withdrawn_and_unrouted_notifications_are_recorded() {
         asked.settle().await;
         asked.scene.see(&[alone, narrow, quiet], &[]).await;
         asked.settle().await;
+
         asked.scene.see(&[old], &[0, 1]).await;
         let mut tx = asked.scene.begin().await;
         let ago = "UPDATE agents SET complete_through = complete_through - 3600000";
@@ -211,6 +215,7 @@ async fn single_withdrawn_and_unrouted_notifications_are_recorded() {
         tx.execute(ago, params![]).await.unwrap();
         tx.commit().await.unwrap();
         asked.settle().await;
+
         let said = asked.all_the_same().await;
         says(&said, "alone paged: Queued for hook (opened)");
         says(&said, "alone paged: Queued for hook (widened)");
@@ -233,19 +238,23 @@ async fn groups_late_members_and_their_end() {
         let two = scene.monitor("two", "edge.example", json!({ "notify": ["shop"] })).await;
         scene.see(&[one, two], &[0]).await;
         scene.round().await;
+
         scene.channel("late", false).await;
         let three = scene.monitor("three", "edge.example", json!({ "notify": ["late"] })).await;
         scene.see(&[three], &[0]).await;
         scene.a_minute_passes().await;
         scene.round().await;
-        // The lead is over before the others.
+
+        // The lead recovers before the other members.
         scene.see(&[one], &[]).await;
         scene.round().await;
         scene.see(&[two, three], &[]).await;
         asked.settle().await;
         asked.scene.deliver().await;
         asked.tells_of_the_group([one, two, three]).await;
-        // One that was told by itself leads those that begin with it.
+
+        // An incident that was notified on its own becomes the lead for others that start at about
+        // the same time.
         let scene = &mut asked.scene;
         let first = scene.monitor("first", "host.example", json!({})).await;
         scene.see(&[first], &[0]).await;
@@ -257,6 +266,7 @@ async fn groups_late_members_and_their_end() {
         scene.round().await;
         scene.a_minute_passes().await;
         asked.settle().await;
+
         let said = asked.all_the_same().await;
         says(&said, "one paged: Queued for hook, shop (opened)");
         says(&said, "two grouped: Joined a group: 2 monitors on the host edge.example");
@@ -282,6 +292,7 @@ async fn members_of_a_group_too_large_to_store_with_each() {
         asked.scene.saw(&mut tx, &failing, &[0]).await;
         asked.scene.saw(&mut tx, &well, &[]).await;
         tx.commit().await.unwrap();
+
         asked.settle().await;
         let reported = asked.scene.outbox().await;
         assert_eq!(reported.len(), 1, "{reported:?}");
@@ -308,16 +319,19 @@ async fn silences_and_maintenance_windows() {
         let window = json!({ "name": "move", "starts_at": at(now - TimeDelta::from_secs(1)),
             "ends_at": ends_at, "matchers": { "monitors": ["moved"] } });
         let window = asked.post("maintenance-windows", window).await;
+
         asked.scene.see(&[noisy, moved], &[0]).await;
         asked.settle().await;
         asked.scene.see(&[moved], &[]).await;
         asked.settle().await;
+
         for (kind, held) in [("silences", silence), ("maintenance-windows", window)] {
             let path = format!("/api/v1/{kind}/{}", held["id"].as_str().unwrap());
             asked.app.call(http::Method::DELETE, &path, &asked.token, Value::Null).await;
         }
         asked.scene.began_earlier().await;
         asked.settle().await;
+
         let said = asked.all_the_same().await;
         says(&said, "noisy held: No notification yet: suppressed by the silence we know");
         says(&said, "moved held: No notification yet: suppressed by the maintenance window move");
@@ -341,6 +355,7 @@ async fn children_of_a_parent_that_is_down() {
         let late = scene.monitor("late", "late.example", child).await;
         scene.see(&[late], &[0]).await;
         asked.settle().await;
+
         asked.scene.see(&[gateway], &[]).await;
         asked.settle().await;
         let mut tx = asked.scene.begin().await;
@@ -350,6 +365,7 @@ async fn children_of_a_parent_that_is_down() {
         asked.scene.began_earlier().await;
         asked.scene.see(&[early, late], &[0]).await;
         asked.settle().await;
+
         let said = asked.all_the_same().await;
         says(&said, "early held: No notification yet: it depends on gateway, which is down");
         says(&said, "early grouped: Listed without a notification in a group: gateway is down");
@@ -376,6 +392,7 @@ async fn a_flapping_monitor() {
             asked.scene.see(&[flaps], &[]).await;
             asked.settle().await;
         }
+
         let said = asked.all_the_same().await;
         says(&said, "flaps held: flaps is flapping");
         says(&said, "flaps paged: Queued for hook (opened)");
@@ -389,7 +406,7 @@ async fn an_agent_at_fault_and_its_return() {
         let mut asked = ApiScene::new(store, 3).await;
         let mut tx = asked.scene.begin().await;
         let mut all = Vec::new();
-        // More than the evidence of one fault holds.
+        // Create more monitors than fit in an incident's evidence.
         for number in 0..210 {
             let host = format!("www.site-{number}.example");
             all.push(asked.scene.add(&mut tx, &format!("m{number}"), &host, json!({})).await);
@@ -398,6 +415,7 @@ async fn an_agent_at_fault_and_its_return() {
         tx.commit().await.unwrap();
         asked.settle().await;
         asked.settle().await;
+
         asked.scene.see(&all, &[]).await;
         let mut tx = asked.scene.begin().await;
         let long_ago = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
@@ -405,6 +423,7 @@ async fn an_agent_at_fault_and_its_return() {
         tx.commit().await.unwrap();
         asked.settle().await;
         asked.settle().await;
+
         let about = asked.scene.incident("probe-1").await;
         let reported = asked.explain(about.id).await;
         let decisions = reported["decisions"].as_array().unwrap();
@@ -431,6 +450,7 @@ async fn a_few_agents_at_fault_and_what_rested_on_them() {
         asked.scene.see(&all, &[1]).await;
         asked.settle().await;
         asked.settle().await;
+
         let said = asked.all_the_same().await;
         says(&said, "probe-1 opened: probe-1 is distrusted: it sees 5 monitors fail");
         says(&said, "probe-1 held: Nobody was notified (opened): no route names it");
@@ -452,6 +472,7 @@ async fn a_region_that_falls_silent_and_is_heard_again() {
             tx.execute(sql, params![now - ago]).await.unwrap();
             tx.commit().await.unwrap();
         };
+
         asked.scene.fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         heard(TimeDelta::from_secs(65)).await;
         let mut patient = Cursor::default();
@@ -459,6 +480,7 @@ async fn a_region_that_falls_silent_and_is_heard_again() {
         heard(TimeDelta::ZERO).await;
         round(&shared, holder, &mut patient).await.unwrap();
         asked.settle().await;
+
         let said = asked.all_the_same().await;
         says(&said, "eu-west opened: region eu-west is offline: no heartbeat from its only agent");
         says(&said, "eu-west resolved: region eu-west is online again");
@@ -475,6 +497,7 @@ async fn listed_member_has_no_notification() {
         let child = asked.scene.monitor("child", "child.example", child).await;
         asked.scene.see(&[gateway, child], &[0]).await;
         asked.settle().await;
+
         let reported = asked.explain(asked.scene.incident("child").await.id).await;
         assert_eq!(
             (&reported["group"]["role"], &reported["deliveries"]),
@@ -503,6 +526,7 @@ async fn many_late_members_do_not_each_store_all_others() {
             asked.scene.see(failing, &[0, 1, 2]).await;
             asked.scene.round().await;
         }
+
         let mut stored = Vec::new();
         for incident in &asked.scene.incidents().await[..78] {
             let held =
@@ -511,6 +535,7 @@ async fn many_late_members_do_not_each_store_all_others() {
         }
         assert_eq!(stored.len(), 78);
         assert!(stored.iter().sum::<usize>() < 1_500, "{stored:?}");
+
         asked.scene.a_minute_passes().await;
         asked.scene.round().await;
         assert_eq!(asked.scene.outbox().await.pop().unwrap().1.group.unwrap().count, 80);

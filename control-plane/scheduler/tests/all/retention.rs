@@ -1,4 +1,4 @@
-//! Old rows go, in every table that may forget; young ones stay.
+//! Tests that retention deletes expired rows from each table and keeps recent rows.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
@@ -15,7 +15,8 @@ use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-/// Each with the days that it is kept: as long as results, and as long as uptime.
+/// The suppression tables and their retention in days. Silences are kept as long as results, and
+/// maintenance windows as long as uptime data.
 const BOTH: [(&Table<StoredSuppression>, SuppressionKind, i64); 2] = [
     (&SILENCES, SuppressionKind::Silence, 90),
     (&MAINTENANCE_WINDOWS, SuppressionKind::Maintenance, 400),
@@ -37,6 +38,7 @@ async fn what_is_older_than_the_limit_goes_and_the_rest_stays() {
             tx.execute(SQL, values).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         let left = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
@@ -73,6 +75,7 @@ async fn suppression_is_kept_as_long_as_what_it_explains() {
             }
         }
         tx.commit().await.unwrap();
+
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for (table, kind, kept) in BOTH {
@@ -83,6 +86,7 @@ async fn suppression_is_kept_as_long_as_what_it_explains() {
             assert_eq!(texts, ["-1", &(kept - 1).to_string()]);
             assert!(left.iter().all(|one| one.kind == kind));
         }
+
         let then = now - 95 * DAY_MS;
         let held = suppressions::active(&mut tx, organisation, then).await.unwrap();
         assert_eq!(held.len(), 3, "the past is still answered for");
@@ -113,6 +117,7 @@ async fn confirmations_are_deleted_with_their_results() {
             confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for sql in ["SELECT 1 AS n FROM bursts", "SELECT 1 AS n FROM burst_orders"] {
@@ -149,6 +154,7 @@ async fn what_explains_results_goes_with_them() {
         tx.execute(lost, params![organisation]).await.unwrap();
         presence::hear(&mut tx, Role::Gateway, clock::new_id(), now).await.unwrap();
         tx.commit().await.unwrap();
+
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for (sql, left) in [

@@ -1,4 +1,4 @@
-//! Members of a group that are deleted or disabled while they fail.
+//! Tests for group members that are deleted or disabled while failing.
 
 use crate::replay::ApiScene;
 use hyperverge_control_core::incident::Ending;
@@ -19,6 +19,7 @@ async fn end_of_group_reports_no_recovery_of_stopped_members() {
         }
         asked.scene.see(&ids, &[0]).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened one"]);
+
         asked.scene.see(&ids[..1], &[]).await;
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();

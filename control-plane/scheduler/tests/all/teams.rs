@@ -1,4 +1,4 @@
-//! Several teams in one group, and teams that take over an outage.
+//! Tests for groups that span several teams, and for handing an outage over to another team.
 
 use crate::replay::ApiScene;
 use hyperverge_control_core::time::TimeDelta;
@@ -37,9 +37,11 @@ async fn team_of_a_late_member_is_notified_at_once_with_its_own_labels() {
         asked.scene.channel("search", false).await;
         let (a, b) = (asked.failing("a", json!({})).await, asked.failing("b", json!({})).await);
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened a"]);
+
         let late =
             asked.failing("c", json!({ "notify": ["search"], "labels": { "team": "c" } })).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["search opened c"]);
+
         asked.scene.see(&[late], &[]).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
         asked.scene.see(&[a, b], &[]).await;
@@ -61,6 +63,7 @@ async fn channel_gets_no_all_clear_while_its_last_member_only_narrows() {
         assert_eq!(asked.after(TimeDelta::ZERO).await.len(), 2);
         asked.scene.see(&[b], &[]).await;
         assert_eq!(asked.after(TimeDelta::from_mins(2)).await, NOTHING);
+
         let mut tx = asked.scene.begin().await;
         let sql = "UPDATE incidents SET verdict = 'up', scope = 'local' WHERE subject_id = $1";
         tx.execute(sql, params![a.to_string()]).await.unwrap();
@@ -76,6 +79,7 @@ async fn late_outage_stays_critical_beside_a_lead_that_has_narrowed() {
         let mut asked = ApiScene::new(store, 3).await;
         let (a, _) = (asked.failing("a", json!({})).await, asked.failing("b", json!({})).await);
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened a"]);
+
         let mut tx = asked.scene.begin().await;
         let sql = "UPDATE incidents SET verdict = 'up', scope = 'local', severity = 'warning'
             WHERE subject_id = $1";
@@ -84,6 +88,7 @@ async fn late_outage_stays_critical_beside_a_lead_that_has_narrowed() {
             .await
             .unwrap();
         tx.commit().await.unwrap();
+
         asked.failing("c", json!({})).await;
         assert_eq!(asked.after(TimeDelta::from_mins(2)).await, ["hook widened c"]);
         let (_, news) = asked.scene.outbox().await.pop().unwrap();
@@ -102,6 +107,7 @@ async fn channel_that_takes_over_gets_the_outage_and_the_reminders() {
         tx.commit().await.unwrap();
         let shop = asked.failing("shop", json!({})).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
+
         asked.post("routes", json!({ "name": "night", "channels": ["night"] })).await;
         assert_eq!(asked.after(TimeDelta::ZERO).await, ["night opened shop"]);
         assert_eq!(asked.after(TimeDelta::from_mins(1)).await, ["night reminder shop"]);

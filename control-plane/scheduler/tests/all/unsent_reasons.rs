@@ -1,4 +1,5 @@
-//! Why there was no page: the reason is that of the page, and of nothing else.
+//! Tests that the explanation for an unsent alert gives the reason for that alert, and not for an
+//! unrelated notification.
 
 use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
@@ -12,7 +13,7 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
 impl ApiScene {
-    /// Sends what one region alone sees to a channel of its own.
+    /// Routes single-region failures to a dedicated channel.
     async fn quiet_route(&self) {
         self.scene.channel("team", false).await;
         let matches = Match { scope: vec![Scope::Local], ..Match::default() };
@@ -36,7 +37,7 @@ impl ApiScene {
         tx.commit().await.unwrap();
     }
 
-    /// What waits, waits for others of the same cause.
+    /// Postpones all pending notifications, as if they were waiting to be grouped.
     async fn group_wait(&self) {
         let mut tx = self.scene.begin().await;
         let now = tx.now().await.unwrap();
@@ -45,7 +46,7 @@ impl ApiScene {
         tx.commit().await.unwrap();
     }
 
-    /// The explanation of now, and its sentence.
+    /// Returns the explanation of the monitor's current state, and its summary.
     async fn now(&self, monitor: MonitorId) -> (Value, String) {
         let reported = self.get(&format!("monitors/{monitor}/explain")).await;
         let said = reported["summary"].as_str().unwrap().to_owned();
@@ -62,6 +63,7 @@ async fn what_nobody_heard_quietly_is_not_why_the_page_waits() {
         asked.settle().await;
         asked.scene.see(&[shop], &[0, 1]).await;
         asked.group_wait().await;
+
         let (_, said) = asked.now(shop).await;
         let waits = "the notification waited: other incidents with the same cause may begin until";
         assert!(said.contains(waits), "{said}");
@@ -96,6 +98,7 @@ async fn low_priority_notification_is_no_alert() {
         let (_, due) = asked.now(shop).await;
         assert!(due.starts_with("No notification yet: shop was down in 2 of 3 regions"), "{due}");
         assert!(due.contains("the notification waited: it was due"), "{due}");
+
         asked.settle().await;
         let (reported, held) = asked.now(shop).await;
         assert!(held.contains("waited: suppressed by the silence we know"), "{held}");

@@ -1,4 +1,5 @@
-//! After the upgrade to a version that notifies of more: what was so before is one notification.
+//! Tests that upgrading to a version that notifies about more conditions sends one notification for
+//! all pre-existing incidents.
 
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
@@ -7,7 +8,7 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-/// What the migration does with the notifications that its version would have sent.
+/// Returns the migration statement that requeues the notifications suppressed by the older version.
 fn rearm(dialect: Dialect) -> &'static str {
     let migration = match dialect {
         Dialect::Sqlite => include_str!("../../../../migrations/sqlite/0006_notifications.sql"),
@@ -25,9 +26,10 @@ async fn what_was_degraded_before_the_upgrade_is_one_notification() {
         for name in ["one", "two", "three"] {
             old.push(scene.monitor(name, &format!("{name}.example"), json!({})).await);
         }
+
         let mut tx = scene.begin().await;
         scene.degrade(&mut tx, &old).await;
-        // The older version held them: by default nobody heard of what is degraded.
+        // Simulate the older version, which by default didn't notify about degraded monitors.
         let held = "UPDATE page_intents SET settled_at = 1, outcome = 'held', hold_reason = 'x'";
         assert_eq!(tx.execute(held, params![]).await.unwrap(), 3);
         tx.execute("UPDATE incidents SET started_at = started_at - 90000", params![])

@@ -1,4 +1,4 @@
-//! An agent's own trouble is one incident about it, and nobody's page.
+//! Tests that a faulty agent produces a single agent incident rather than alerts for its monitors.
 
 use hyperverge_control_core::correlation::{RegionState, StateRow};
 use hyperverge_control_core::ids::MonitorId;
@@ -27,6 +27,7 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
         }
         scene.see(&all, &[1]).await;
         scene.round().await;
+
         let about = |incidents: Vec<_>| {
             let all: Vec<Incident> = incidents;
             let us = all.iter().filter(|one| one.subject_kind == SubjectKind::Agent).cloned();
@@ -42,10 +43,12 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
                 .filter(|one| one.subject_kind == SubjectKind::Monitor)
                 .all(|one| { one.resolved_at.is_some() && !one.paged })
         );
+
         let mut tx = scene.begin().await;
         let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
         assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 1);
         drop(tx);
+
         scene.everything_is_due().await;
         scene.round().await;
         let notified = scene.outbox().await;
@@ -55,7 +58,7 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
             ("fleet", "agent")
         );
 
-        // It sees what others see: it votes again, and its incident is over.
+        // Once the agent agrees with the others, it regains its vote and its incident resolves.
         scene.see(&all, &[]).await;
         let mut tx = scene.begin().await;
         let long_ago = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
@@ -73,8 +76,8 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
     .await;
 }
 
-/// Five unrelated monitors for each of which one vote is enough, all failed by the agent
-/// of the second of three regions, which loses its vote for it.
+/// Makes the second region's agent distrusted by having it alone fail five unrelated monitors with
+/// a quorum of one. Returns the monitor IDs.
 async fn distrusted(scene: &mut Scene) -> Vec<MonitorId> {
     let mut all = Vec::new();
     for number in 0..5 {
@@ -84,6 +87,7 @@ async fn distrusted(scene: &mut Scene) -> Vec<MonitorId> {
     }
     scene.see(&all, &[1]).await;
     scene.round().await;
+
     let mut tx = scene.begin().await;
     let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
     assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 1);
@@ -112,11 +116,13 @@ async fn an_agent_that_is_revoked_while_at_fault_takes_its_incident_along() {
             scene.everything_is_due().await;
             scene.round().await;
         }
+
         let about = |one: &Incident| one.subject_kind == SubjectKind::Agent;
         let all = scene.incidents().await;
         let incident = all.iter().find(|one| about(one)).unwrap();
         assert!(incident.resolved_at.is_some());
         assert!(incident.summary.starts_with("probe-1 was distrusted for"), "{}", incident.summary);
+
         scene.see(&[], &[]).await;
         let mut tx = scene.begin().await;
         tx.execute("DELETE FROM region_states", params![]).await.unwrap();
@@ -136,12 +142,14 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         scene.see(&all[..1], &[1]).await;
         lost_long_ago(&scene).await;
         let (organisation, (region, _)) = (scene.organisation(), scene.seat(1));
-        // Ingest is at it when the correlator comes.
+
+        // Keep an ingest transaction open while the correlator runs.
         let mut ingest = scene.begin().await;
         states::lock(&mut ingest, organisation, vec![all[0]]).await.unwrap();
         let now = ingest.now().await.unwrap();
         let newer = StateRow { newest_slot: now.as_millis() / 60_000 + 7, ..failed(now, "status") };
         states::put_row(&mut ingest, organisation, all[0], region, &newer).await.unwrap();
+
         let shared = scene.fixture.shared.clone();
         let mut correlator = std::mem::replace(&mut scene.correlator, Correlator::new(shared.run));
         let round = tokio::spawn(async move { correlator::round(&shared, &mut correlator).await });
@@ -149,6 +157,7 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         scene.until_a_lock_is_awaited().await;
         ingest.commit().await.unwrap();
         round.await.unwrap().unwrap();
+
         let mut tx = store.read().await.unwrap();
         let standings = agents::standings(&mut tx, organisation).await.unwrap();
         assert!(standings.iter().all(|one| one.distrusted_at.is_none()), "believed again");
@@ -170,6 +179,7 @@ async fn a_region_whose_agents_are_all_at_fault_is_one_incident() {
             let host = format!("www.site-{number}.example");
             all.push(scene.monitor(&format!("m{number}"), &host, any).await);
         }
+
         let mut tx = scene.begin().await;
         for monitor in &all[4..] {
             let sql =
@@ -179,7 +189,8 @@ async fn a_region_whose_agents_are_all_at_fault_is_one_incident() {
         }
         tx.commit().await.unwrap();
         scene.see(&all, &[1]).await;
-        // Another region looked just now too.
+
+        // Store a recent success from another region for comparison.
         let mut tx = scene.begin().await;
         let now = tx.now().await.unwrap();
         let up = StateRow {
@@ -194,6 +205,7 @@ async fn a_region_whose_agents_are_all_at_fault_is_one_incident() {
             states::put_row(&mut tx, scene.organisation(), *monitor, region, &up).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         scene.round().await;
         let about_us: Vec<Incident> = scene.incidents().await;
         let about_us: Vec<_> =

@@ -1,4 +1,5 @@
-//! Schedules mail each period once, also after an absence.
+//! Tests that scheduled reports are emailed once per period, including periods missed during
+//! downtime.
 
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_scheduler::report_mails;
@@ -15,6 +16,7 @@ async fn missed_days_are_mailed_once_and_failures_are_shown() {
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.change_settings(settings);
+
         let mut file = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
         editor.apply(file.clone()).await;
         let mut tx = store.begin().await.unwrap();
@@ -33,6 +35,7 @@ async fn missed_days_are_mailed_once_and_failures_are_shown() {
         assert!(first.attachments[0].as_str().unwrap().contains("<h1>&lt;b&gt;Shop</h1>"), "{first:?}");
         assert!(first.attachments[1].as_str().unwrap().starts_with("monitor,title,"), "{first:?}");
         assert_eq!(rest(server).await, "");
+
         let mails = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"].take();
         assert!(mails[0]["failure"].as_str().unwrap().contains("451") && mails[0]["next_at"].is_string(), "{mails}");
         assert!(mails[1]["sent_at"].is_string() && mails[1]["next_at"].is_null(), "{mails}");
@@ -49,6 +52,7 @@ async fn mail_waits_until_the_record_of_its_period_is_complete() {
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.change_settings(settings);
+
         editor.monitor("shop", json!({})).await;
         editor
             .create(
@@ -56,6 +60,7 @@ async fn mail_waits_until_the_record_of_its_period_is_complete() {
                 json!({ "name": "daily", "every": "day", "to": ["ann@example.com"] }),
             )
             .await;
+
         let mut tx = store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![24 * HOUR_MS])
@@ -63,6 +68,7 @@ async fn mail_waits_until_the_record_of_its_period_is_complete() {
             .unwrap();
         record::mark_all(&mut tx, now - 72 * HOUR_MS, now).await.unwrap();
         tx.commit().await.unwrap();
+
         report_mails::round(&editor.app.shared).await.unwrap();
         let mail = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"][0].take();
         assert!(

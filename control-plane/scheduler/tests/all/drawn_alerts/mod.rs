@@ -1,5 +1,7 @@
-//! Draws changes of monitors, routes, channels, silences and receivers, and compares what the receivers
-//! hold with a model of what they should hold. `PROPTEST_CASES` draws more stories.
+//! A randomised model test for alerts.
+//!
+//! Applies random changes to monitors, routes, channels, silences and receivers, and compares the
+//! receivers' open alerts with a model. Set `PROPTEST_CASES` to run more cases.
 
 mod receiver;
 mod world;
@@ -10,7 +12,7 @@ use rand::rngs::StdRng;
 use world::World;
 
 const STORIES: u64 = 4;
-/// How often a story becomes quiet, and how many changes come before each time.
+/// Number of times that each case waits for alerts to settle and verifies them.
 const RESTS: usize = 3;
 const CHANGES: usize = 12;
 

@@ -1,4 +1,4 @@
-//! The alerts of all receivers, as their messages leave them.
+//! Models the alerts that each receiver has open, based on the messages it has received.
 
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{Notice, NoticeKind};
@@ -10,18 +10,19 @@ pub(super) struct Alert {
     pub(super) is_critical: bool,
 }
 
-/// By channel and key.
+/// Open alerts, keyed by channel name and incident ID.
 #[derive(Debug, Default)]
 pub(super) struct Alerts(pub(super) BTreeMap<(String, IncidentId), Alert>);
 
 impl Alerts {
-    /// Returns whether the message says something that the receiver did not know.
+    /// Applies a notice, and returns `true` if it gave the receiver new information.
     pub(super) fn take(&mut self, channel: &str, notice: &Notice) -> bool {
         let key = (channel.to_owned(), notice.incident_id);
         let is_open = self.0.contains_key(&key);
         if notice.kind == NoticeKind::Resolved {
             return self.0.remove(&key).is_some() != notice.opening_included;
         }
+
         let (alert, is_critical) = (self.0.entry(key).or_default(), notice.severity == "critical");
         let has_news = notice.group.as_ref().map_or(0, |group| group.news_count) > 0;
         let is_raised = is_critical && !alert.is_critical;
@@ -33,6 +34,7 @@ impl Alerts {
                 .chain([notice.subject.name.clone()]),
         );
         alert.is_critical |= is_critical;
+
         match notice.kind {
             NoticeKind::Opened => !is_open,
             _ => is_open && (has_news || is_raised),
@@ -40,7 +42,7 @@ impl Alerts {
     }
 }
 
-/// Whether its names and counts agree with the monitors that are `down`.
+/// Returns `true` if the notice's monitor names and counts match the monitors that are `down`.
 pub(super) fn is_true(notice: &Notice, down: &BTreeSet<String>) -> bool {
     let is_end = notice.kind == NoticeKind::Resolved;
     let Some(group) = &notice.group else {
@@ -50,6 +52,7 @@ pub(super) fn is_true(notice: &Notice, down: &BTreeSet<String>) -> bool {
             down.contains(&notice.subject.name)
         };
     };
+
     let failing: Vec<_> = group.details.iter().filter(|it| it.resolved_at_ms.is_none()).collect();
     let counted = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
         // Monitors that a parent suppresses are listed, but not counted.

@@ -1,4 +1,4 @@
-//! An installation, and beside it the plain facts from which the wanted alerts follow.
+//! A test installation, paired with a simple model that predicts its alerts.
 
 use super::receiver::{Alerts, is_true};
 use crate::correlator::silence;
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const CHANNELS: [&str; 4] = ["hook", "red", "blue", "manager"];
 const HOSTS: [&str; 6] = ["edge", "edge", "edge", "db", "shop", "shop"];
-/// The monitor that others may depend on.
+/// Index of the monitor that other monitors may depend on.
 const PARENT: usize = 3;
 
 #[derive(Debug, Default)]
@@ -28,18 +28,19 @@ struct Monitor {
     has_parent: bool,
     notify: Option<&'static str>,
     silence: Option<StoredSuppression>,
-    /// The channels that have been responsible for its outage.
+    /// All channels that the current outage has been routed to at any point.
     responsible: BTreeSet<&'static str>,
 }
 
 pub(super) struct World {
     asked: ApiScene,
     monitors: Vec<Monitor>,
-    /// The channel of the route for critical incidents.
+    /// The ID and channel of the route for critical incidents, if it exists.
     route: Option<(RouteId, &'static str)>,
     broken: BTreeSet<&'static str>,
-    /// What was made for the receivers, and what they have accepted.
+    /// Alert state according to all enqueued notifications, whether or not they were delivered.
     made: Alerts,
+    /// Alert state according to the notifications that receivers accepted.
     held: Alerts,
     seen: BTreeSet<DeliveryId>,
     story: Vec<String>,
@@ -53,12 +54,14 @@ impl World {
         }
         let config = json!({ "url": "https://alerts.example.com" });
         asked.post("channels", json!({ "name": "manager", "kind": "alertmanager", "config": config, "default": false })).await;
+
         for (index, host) in HOSTS.iter().enumerate() {
             let (name, policy) =
                 (format!("m{index}"), json!({ "policy": { "flap": { "changes": 0 } } }));
             let id = asked.scene.monitor(&name, &format!("{host}.example"), policy).await;
             monitors.push(Monitor { id, name, ..Monitor::default() });
         }
+
         let (broken, made, held, seen) = Default::default();
         Self {
             asked,
@@ -91,6 +94,7 @@ impl World {
         ];
         let what = what[random.random_range(0..what.len())];
         self.story.push(format!("{what} {} {channel}", monitor.name));
+
         match what {
             "down" => {
                 monitor.is_down = !monitor.is_down;
@@ -115,6 +119,7 @@ impl World {
             _ if self.broken.insert(channel) => {}
             _ => self.mend(channel).await,
         }
+
         if matches!(what, "notify" | "severity" | "parent") {
             self.write(index).await;
         }
@@ -136,7 +141,7 @@ impl World {
         edit.await;
     }
 
-    /// As a successful test of the channel does.
+    /// Marks a channel as healthy again, as a successful test notification would.
     async fn mend(&mut self, channel: &str) {
         self.broken.remove(channel);
         let (mut tx, organisation) =
@@ -160,6 +165,7 @@ impl World {
             monitor.responsible.extend(now);
             monitor.responsible.retain(|_| monitor.is_down);
         }
+
         for wait in [TimeDelta::ZERO, ms] {
             self.asked.scene.move_back(wait).await;
             let down: Vec<MonitorId> =
@@ -180,6 +186,7 @@ impl World {
         const PENDING: &str = "SELECT d.id, d.channel_id, c.name, d.notice FROM deliveries d
             JOIN channels c ON c.id = d.channel_id WHERE d.state = 'pending' ORDER BY d.id";
         const SETTLE: &str = "UPDATE deliveries SET state = $2, settled_at = $3 WHERE id = $1";
+
         let down: BTreeSet<String> =
             self.monitors.iter().filter(|it| it.is_down).map(|it| it.name.clone()).collect();
         let mut tx = self.asked.scene.begin().await;
@@ -202,6 +209,7 @@ impl World {
                     self.story
                 );
             }
+
             let is_broken = self.broken.contains(&*channel);
             if is_broken {
                 channels::note_health(
@@ -222,7 +230,8 @@ impl World {
         tx.commit().await.unwrap();
     }
 
-    /// Mends the receivers, waits until it is quiet, and compares.
+    /// Restores all channels, waits for notifications to settle, and checks the alerts against the
+    /// model.
     pub(super) async fn rest(&mut self) {
         for channel in self.broken.clone() {
             self.mend(channel).await;
@@ -230,6 +239,7 @@ impl World {
         for _ in 0..4 {
             self.pass(TimeDelta::from_secs(110)).await;
         }
+
         let incidents =
             self.asked.scene.incidents().await.into_iter().filter(|it| it.resolved_at.is_none());
         let states: BTreeMap<_, _> = incidents.map(|it| (it.subject_name, it.state)).collect();
@@ -242,7 +252,7 @@ impl World {
                     it.names.contains(&monitor.name) && (it.is_critical || monitor.is_warning)
                 })
             };
-            // An acknowledged outage needs no further channel.
+            // Once an outage is acknowledged, an alert on any one channel is enough.
             let holds = match is_open {
                 true => self.responsible(monitor).into_iter().all(is_held),
                 false => CHANNELS.into_iter().any(is_held),
@@ -254,6 +264,7 @@ impl World {
                 self.story
             );
         }
+
         for ((channel, _), alert) in &self.held.0 {
             let is_wanted = |it: &Monitor| {
                 alert.names.contains(&it.name) && it.responsible.contains(&**channel)

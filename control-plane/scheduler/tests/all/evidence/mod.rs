@@ -1,4 +1,5 @@
-//! Green needs evidence: no way of losing sight turns a failing subject green, in any place.
+//! Tests that a failing subject is never shown as healthy just because its data stops arriving,
+//! whatever the reason.
 
 mod places;
 mod subjects;
@@ -19,10 +20,12 @@ async fn never_turns_green(subject: Subject) {
             let monitor = subject.fail(&mut checked).await;
             let incident = checked.scene.incidents().await.pop().expect("an incident");
             assert!(incident.paged || incident.stays_warning, "{subject:?}: {incident:?}");
+
             places::publish(&checked, subject.monitor()).await;
             way.lose_sight(&mut checked, subject, monitor).await;
             let green = places::green(&mut checked, subject, way, monitor).await;
             assert_eq!(green, NOWHERE, "{subject:?} after {way:?}");
+
             let end = checked.get(&format!("incidents/{}", incident.id)).await["end"].take();
             let must_stay_open = !way.stops_watching() && subject != Subject::Slowdown;
             assert!(!must_stay_open || end.is_null(), "{subject:?} after {way:?}: {end}");

@@ -1,4 +1,4 @@
-//! The places that show a subject.
+//! Queries every view that shows a subject's health.
 
 use super::subjects::Subject;
 use super::ways::Way;
@@ -8,7 +8,8 @@ use hyperverge_test_fixtures::checked::Checked;
 use hyperverge_test_fixtures::editor::time;
 use serde_json::{Value, json};
 
-/// Shows the monitor alone, and beside the healthy `login`.
+/// Publishes a status page that shows the monitor both alone and combined with the healthy `login`
+/// monitor, and creates an SLO for it.
 pub(super) async fn publish(checked: &Checked, monitor: &str) {
     let parts = json!([{ "name": "Alone", "monitors": [monitor] }, { "name": "Shared", "monitors": [monitor, "login"] }]);
     let page = json!({ "name": "store", "title": "Store", "published": true, "groups": [{ "name": "All", "parts": parts }] });
@@ -17,7 +18,7 @@ pub(super) async fn publish(checked: &Checked, monitor: &str) {
     checked.call("POST objectives", objective, 201).await;
 }
 
-/// The places in which the subject is green from now on.
+/// Returns the views that show the subject as healthy from the current time onwards.
 pub(super) async fn green(
     checked: &mut Checked,
     subject: Subject,
@@ -26,15 +27,18 @@ pub(super) async fn green(
 ) -> Vec<String> {
     let from = time(checked.now().await);
     checked.judge().await;
+
     let mut green = Vec::new();
     let incidents = checked.get("incidents").await["items"].take();
     let recovered =
         incidents.as_array().unwrap().iter().filter(|it| it["end"]["kind"] == "recovered");
     green.extend(recovered.map(|it| format!("incident: {}", it["summary"])));
+
     let ends =
         checked.scene.outbox().await.into_iter().filter(|(_, it)| it.kind == NoticeKind::Resolved);
     let all_clears = ends.filter(|(_, it)| it.ending().is_none_or(|end| end.is_recovery()));
     green.extend(all_clears.map(|(_, it)| format!("notification: {}", it.summary)));
+
     if matches!(subject, Subject::Outage | Subject::Rate | Subject::Job) {
         let places = uptime_places(checked, (subject, way), monitor, from.as_str().unwrap()).await;
         green.extend(
@@ -55,11 +59,14 @@ async fn uptime_places(
     if way == Way::Pause {
         assert_ne!(page["headline"], "Everything is up", "its own part has no data");
     }
+
     let has_up_time = |time: &Value| time["up"].as_f64().unwrap() > 0.0;
     let history = checked.get(&format!("history?monitor={monitor}&from={from}")).await;
     let report = checked.get(&format!("reports?monitor={}&from={from}", subject.monitor())).await;
     let objective = checked.get("objectives/alone").await["state"].take();
-    // An objective with budget left is met while its monitor is known to fail.
+
+    // An SLO with remaining budget may legitimately be met while there is data showing that its
+    // monitor is failing.
     let is_seen =
         !matches!(way, Way::Pause | Way::LostAgent | Way::OwnAbsence) || subject == Subject::Job;
     let is_met = objective["budget"]["status"] == "met";

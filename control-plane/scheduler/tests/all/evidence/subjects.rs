@@ -1,4 +1,4 @@
-//! What can fail.
+//! The kinds of failure under test, and how to trigger each.
 
 use hyperverge_control_core::correlation::CheckReport;
 use hyperverge_control_core::failure_rate::{RateRule, RecentChecks};
@@ -24,17 +24,19 @@ pub(super) enum Subject {
 }
 
 impl Subject {
-    /// The name of the monitor that causes the failure.
+    /// Returns the name of the monitor that causes the failure.
     pub(super) fn monitor(self) -> &'static str {
         if self == Self::Job { "backup" } else { "cart" }
     }
 
-    /// Makes it fail, and notifies people. `login` stays healthy. Returns the monitor's id.
+    /// Triggers the failure and its notification, leaving `login` healthy. Returns the failing
+    /// monitor's ID.
     pub(super) async fn fail(self, checked: &mut Checked) -> MonitorId {
         let (now, mut monitor) = (checked.now().await, checked.monitors[0]);
         for index in 0..2 {
             checked.record(index, &[(now - 8 * HOUR_MS, "up")]).await;
         }
+
         match self {
             Self::Outage => checked.scene.see(&[monitor], &[0, 1, 2]).await,
             Self::Rate => fail_a_third(checked, now).await,
@@ -47,6 +49,7 @@ impl Subject {
             }
             Self::Certificate => expire(checked, now).await,
         }
+
         checked.scene.began_earlier().await;
         checked.judge().await;
         if matches!(self, Self::Outage | Self::Rate) {
@@ -65,6 +68,7 @@ async fn fail_a_third(checked: &Checked, now: Timestamp) {
     let regions = [0, 1, 2].map(|index| checked.scene.seat(index).0);
     let (rule, mut recent) =
         (RateRule::new(&spec, &regions.map(Some)).unwrap(), RecentChecks::default());
+
     for slot in 0..60 {
         for (region, turn) in regions.into_iter().zip(slot..) {
             let outcome = if turn % 3 == 0 { Outcome::Fail } else { Outcome::Ok };
@@ -81,6 +85,7 @@ async fn fail_a_third(checked: &Checked, now: Timestamp) {
             recent.count(region, &check, &rule);
         }
     }
+
     states::set_outlooks(&mut tx, organisation, &[states::Outlook::with_recent(monitor, recent)])
         .await
         .unwrap();
@@ -94,6 +99,7 @@ async fn miss_a_report(checked: &Checked) -> MonitorId {
     let made: Value = serde_json::from_str(&checked.call("POST monitors", job, 201).await).unwrap();
     let (id, organisation) =
         (made["id"].as_str().unwrap().parse().unwrap(), checked.scene.organisation());
+
     let mut tx = checked.scene.begin().await;
     let now = tx.now().await.unwrap();
     tx.execute("UPDATE heartbeats SET ended_at = $1", params![now - HOUR_MS / 2]).await.unwrap();
@@ -103,7 +109,7 @@ async fn miss_a_report(checked: &Checked) -> MonitorId {
     id
 }
 
-/// `cart` was slow seven hours ago, and is slow now.
+/// Burns a latency SLO's error budget by making `cart` slow both seven hours ago and now.
 async fn burn(checked: &mut Checked, now: Timestamp) {
     let objective =
         json!({ "name": "fast", "monitors": ["cart", "login"], "target": 99.9, "latency": "1s" });
@@ -120,6 +126,7 @@ async fn expire(checked: &mut Checked, now: Timestamp) {
             row.certificate_expires_s.filter(|_| monitor != 0).or(Some(now.as_secs() + 86_400));
     };
     checked.check(3, soon).await;
+
     let sql = "INSERT INTO expiring_certificates (organisation_id, monitor_id) VALUES ($1, $2)";
     checked
         .scene

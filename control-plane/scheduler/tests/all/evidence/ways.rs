@@ -1,4 +1,4 @@
-//! The ways of losing sight of a failure.
+//! The events that can stop evidence of an ongoing failure from arriving.
 
 use super::subjects::Subject;
 use hyperverge_control_base::clock;
@@ -37,7 +37,7 @@ impl Way {
         Self::OwnAbsence,
     ];
 
-    /// Whether a person has decided that nobody looks at the failure any more.
+    /// Returns `true` if a user has deliberately stopped monitoring the failure.
     pub(super) fn stops_watching(self) -> bool {
         matches!(self, Self::Pause | Self::PauseAndResume | Self::RemovedRegions)
     }
@@ -53,6 +53,7 @@ impl Way {
         let (fixture, scene) = (&checked.scene.fixture, &checked.scene);
         let (matchers, ends_at) =
             (json!({ "monitors": [subject.monitor()] }), time(now + 24 * HOUR_MS));
+
         match self {
             Self::Edit => edit(json!({ "interval": "1h" })).await,
             Self::Pause => edit(json!({ "enabled": false })).await,
@@ -72,7 +73,7 @@ impl Way {
                         201,
                     )
                     .await;
-                // Longer than the short window of every burn rate.
+                // Advance past the short window of every burn rate rule.
                 scene.time_passes(13 * HOUR_MS / 2).await;
             }
             Self::LostAgent => {
@@ -95,10 +96,11 @@ impl Way {
                 fixture
                     .run("UPDATE agents SET complete_through = $1", params![now - HOUR_MS])
                     .await;
-                // Nothing has been evaluated since.
+                // Skip evaluation, because nothing runs while the control plane is down.
                 return fixture.run("UPDATE assignments SET assigned_at = 1", params![]).await;
             }
         }
+
         let mut tx = scene.begin().await;
         let now = tx.now().await.unwrap();
         evaluation::evaluate(&mut tx, scene.organisation(), vec![monitor], TimeDelta::ZERO, now)
